@@ -362,7 +362,7 @@ export const operation = {
 		function draw(found) {
 			const events = (found.attempts ?? []).map((attempt) => withFailure(attempt, found));
 			const hidden = Number(found.attempt_count) - events.length;
-			const held = heldCard(found, context, response, () => refresh(false));
+			const held = heldCard(found, context, response);
 
 			replace(body, h('div', {class: 'title-line'}, h('h1', {class: 'id-title'}, found.id), stateOf(found), found.erased ? badge('Erased', 'still') : null),
 				found.summary?.text || found.action ? h('p', {class: 'summary'}, keyedTitle(found)) : null, summaryFields(found), sentence(found), duplicateNotice(found), pendingNotice(found, context),

@@ -10,11 +10,11 @@ function command(text) {
 		: h('span', null, h('code', null, said(`${text} --admin '${location.origin}'`)), ' (with your API key in COUNTERFOIL_KEY)');
 }
 
-/* A command is in backticks, which its quoted path may contain too. A --guard or --only option ends the text. */
+/* A command is in backticks, which its quoted path may contain too. */
 function nextStep(text) {
-	const forms = [(part) => part, command, (part) => h('code', null, said(part))];
+	const forms = [(part) => part, command];
 
-	return text.split(/`(counterfoil (?:'[^']*'|\\.|[^`'\\])*)`|(--guard .*|--only '[^']*'$)/).map((part, i) => part && forms[i % 3](part));
+	return text.split(/`(counterfoil (?:'[^']*'|\\.|[^`'\\])*)`/).map((part, i) => part && forms[i % 2](part));
 }
 
 function itemRow(item) {

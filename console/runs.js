@@ -114,7 +114,7 @@ export const runPage = {
 			if (now === drawn || body.querySelector('input:focus'))
 				return;
 			drawn = now;
-			replace(body, heading(run), held.map((id) => operations[id] && heldCard(operations[id], context, responses[id] ??= {}, refresh, run.id)),
+			replace(body, heading(run), held.map((id) => operations[id] && heldCard(operations[id], context, responses[id] ??= {}, run.id)),
 				writeList(run, skip, operations), runReport(run.attention));
 		});
 

@@ -1,5 +1,5 @@
 /*
- * When the gateway may send a version 2 write by itself. plan_will_send() says whether it does.
+ * When the gateway may send a write by itself. plan_will_send() says whether it does.
  * Pure.
  *
  * `action` is the write's action as it is loaded now, or NULL. Times are Unix times.

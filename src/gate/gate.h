@@ -100,7 +100,6 @@ struct worker {
 	struct fair_pool tunnels;     /* WebSockets, including their handshakes */
 	struct check_cache *checks;   /* credentials that hold; NULL: none is remembered */
 	struct replay_cache *replays; /* NULL until the first replay */
-	struct list receipts;	      /* see flow/version_1/delivery.h; zero until the first */
 
 	/* what the control thread asks for; each may come on the heels of another */
 	struct loop_post reload, drain, give_up, stop;

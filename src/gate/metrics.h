@@ -20,8 +20,6 @@ struct histogram {
 
 enum { METRICS_PROBLEMS = 80, METRICS_CLASSES = 6, METRICS_VERDICTS = 3 };
 
-enum { METRICS_REPEAT_RESULTS = 4 };
-
 struct metrics {
 	_Atomic uint64_t outcomes[OUTCOME_COUNT]; /* protected requests */
 	_Atomic uint64_t held[OUTCOME_COUNT];	  /* of each outcome; see attempt_is_held() */
@@ -39,10 +37,8 @@ struct metrics {
 	_Atomic uint64_t notices_taken;		     /* told of a question, with a 2xx */
 	_Atomic uint64_t notices_not_taken;	     /* tries that ended otherwise */
 	_Atomic uint64_t notices_given_up;	     /* too old to be told any more */
-	_Atomic uint64_t repeats[2 * METRICS_REPEAT_RESULTS]; /* by result: stopped, observed */
-	_Atomic uint64_t repeats_sent;			      /* that were allowed to run again */
-	struct histogram upstream;			      /* protected calls */
-	struct histogram request;			      /* protected requests as a whole */
+	struct histogram upstream;		     /* protected calls */
+	struct histogram request;		     /* protected requests as a whole */
 
 	/* as the store said at the last look */
 	_Atomic uint64_t oldest_asked_ms; /* when the question that waits longest was; 0: none */

@@ -18,7 +18,7 @@ bool operations_is_graphql(const struct settings_upstream *upstream,
 			   const struct http_request *head);
 
 /*
- * The same for version 2, where a multipart body has fields too. In: payload->body as it came, and
+ * Like operations_read(), but a multipart body has fields too. In: payload->body as it came, and
  * payload->json if that is parsed already. 0, FAIL_MEMORY.
  */
 int operations_read_fields(const struct policy *policy, const struct http_request *head,

@@ -11,7 +11,6 @@
 
 #include "config/hosts.h"
 #include "config/mcp.h"
-#include "config/named.h"
 #include "config/project.h"
 #include "core/fingerprint/fingerprint.h"
 #include "gate/headers.h"
@@ -158,8 +157,7 @@ static enum problem check_access(const struct settings *settings,
 	struct str method = routed->head->method;
 	bool writes = access == ACCESS_BY_METHOD ? is_write(method) : access == ACCESS_WRITE;
 
-	if (settings_distrusts_clients(settings) && !is_write(method) &&
-	    writes_by_get(reads_upstream(settings, routed->upstream), path))
+	if (!is_write(method) && writes_by_get(reads_upstream(settings, routed->upstream), path))
 		writes = true;
 	if (access == ACCESS_OVERRIDE)
 		return PROBLEM_METHOD_OVERRIDE;
@@ -198,8 +196,7 @@ static bool is_left_undeclared(const struct settings *settings, const struct rou
 static bool must_check_body(const struct settings *settings, const struct routed_request *routed,
 			    struct str path, const struct action *action)
 {
-	if (!settings_distrusts_clients(settings) || routed->is_redirected ||
-	    !str_equal(routed->head->method, STR("POST")))
+	if (routed->is_redirected || !str_equal(routed->head->method, STR("POST")))
 		return false;
 	if (action && !action->inbox.is_declared &&
 	    settings->undeclared == SETTINGS_UNDECLARED_DENY)
@@ -283,8 +280,7 @@ static bool has_actions(const struct settings *settings, const struct routed_req
 const char *policy_check_nested(const struct settings *settings, size_t upstream,
 				const struct http_request *head, struct arena *mem)
 {
-	for (size_t i = 0; settings_distrusts_clients(settings) && i < settings->upstream_count;
-	     i++) {
+	for (size_t i = 0; i < settings->upstream_count; i++) {
 		const struct settings_upstream *inner = &settings->upstreams[i];
 		const struct routed_request routed = {.upstream = i, .is_by_host = true};
 		struct str base = upstream_below(inner, reads_upstream(settings, upstream)), path;
@@ -311,8 +307,7 @@ enum problem policy_find(const struct settings *settings, struct exchange *excha
 
 	/* A write that is only recorded is rejected only if there is an action to evade. */
 	if ((problem == PROBLEM_REQUEST_MALFORMED || problem == PROBLEM_METHOD_OVERRIDE) &&
-	    settings_only_records(settings, reads_upstream(settings, routed.upstream)) &&
-	    !has_actions(settings, &routed)) {
+	    settings->undeclared == SETTINGS_UNDECLARED_RECORD && !has_actions(settings, &routed)) {
 		*out_access = ACCESS_WRITE;
 		return PROBLEM_NONE;
 	}
@@ -351,20 +346,6 @@ bool policy_is_redirected(const struct policy *policy, struct str path)
 	       !route_matches(&policy->action->route, path, NULL);
 }
 
-bool policy_protects(const struct settings *settings, const struct action *action,
-		     struct str method, bool has_token)
-{
-	if (action)
-		return has_token || !action->is_natural;
-	if (settings->protects_keyed)
-		return has_token && is_write(method);
-	if (settings->undeclared == SETTINGS_UNDECLARED_PASS || settings_is_version_2(settings))
-		return false;
-	if (settings_protects(settings, method))
-		return has_token || settings->tokens.required;
-	return has_token && (str_equal(method, STR("PUT")) || str_equal(method, STR("DELETE")));
-}
-
 bool policy_would_protect(const struct settings *settings, struct str method, struct str path,
 			  struct arena *mem)
 {
@@ -375,11 +356,8 @@ bool policy_would_protect(const struct settings *settings, struct str method, st
 	if (path_normalise(path, mem, &normal, &unused) != 0)
 		return false;
 	action = find(settings, &(struct routed_request){0}, normal, method);
-	if (!action && !settings->protects_keyed &&
-	    settings_only_records(settings, reads_upstream(settings, 0)))
-		return false; /* its record is not found by its key */
-	return (action || !reads_lists(reads_upstream(settings, 0), method, normal)) &&
-	       policy_protects(settings, action, method, true);
+	return action || (settings->protects_keyed && is_write(method) &&
+			  !reads_lists(reads_upstream(settings, 0), method, normal));
 }
 
 struct policy policy_of(const struct settings *settings, const struct action *action)
@@ -401,7 +379,6 @@ struct policy policy_of(const struct settings *settings, const struct action *ac
 	}
 	policy.upstream = action->upstream;
 	policy.timeout_ms = action->timeout_ms;
-	policy.is_named = settings_names_action(settings, action);
 	if (action->max_body)
 		policy.max_body = action->max_body;
 	else if (action->tool.len)
@@ -426,43 +403,12 @@ struct policy policy_of_exchange(const struct settings *settings, const struct e
 
 	if (!action && exchange->upstream)
 		policy_use_upstream(&policy, exchange->upstream);
-	policy_use_pattern(&policy, exchange->named);
-	policy.is_named |= exchange->job.task.len && !settings_is_version_2(settings) &&
-			   action_may_be_named(action);
-	policy.is_guarded = exchange->has_pattern && (exchange->pattern == PATTERN_GUARD ||
-						      exchange->pattern == PATTERN_ONCE);
-	if (exchange->is_large_asset) {
-		policy.max_body = exchange->request.length;
-		policy.timeout_ms = settings->limits.stream_timeout_ms;
-	}
 	return policy;
-}
-
-void policy_use_pattern(struct policy *policy, const struct named_pattern *named)
-{
-	policy->is_named |= named != NULL;
-	if (!named || !named->unique.count)
-		return;
-	policy->named_by = &named->unique;
-	if (named->unique.for_ms > policy->retention_ms)
-		policy->retention_ms = named->unique.for_ms;
-}
-
-bool policy_has_named_key(const struct policy *policy)
-{
-	return policy->named_by ||
-	       (policy->is_named && policy->action && policy->action->unique.count);
-}
-
-static bool overrides_natural(const struct policy *policy)
-{
-	return policy->action && policy->action->is_natural &&
-	       (policy->is_named || (policy->is_guarded && policy->action->assumes_natural));
 }
 
 bool policy_is_natural(const struct policy *policy)
 {
-	return policy->action && policy->action->is_natural && !overrides_natural(policy);
+	return policy->action && policy->action->is_natural;
 }
 
 void policy_use_upstream(struct policy *policy, size_t upstream)
@@ -536,25 +482,16 @@ bool policy_has_downstream_key(const struct policy *policy)
 	return policy->downstream_key.header.len || policy->downstream_key.field.len;
 }
 
-/* An undeclared write is resent under its upstream's key, or as an edit when its client retries. */
-static bool may_resend_undeclared(const struct policy *policy)
-{
-	return policy_has_downstream_key(policy) || policy->may_be_edit;
-}
-
 bool policy_keeps_request(const struct policy *policy)
 {
-	/* Without its request, not even a run with other options can send it again. */
-	if (overrides_natural(policy))
-		return false;
 	return policy->action ? action_keeps_request(policy->action)
-			      : may_resend_undeclared(policy);
+			      : policy_has_downstream_key(policy);
 }
 
 int64_t policy_first_look_ms(const struct policy *policy)
 {
 	const struct action *action = policy->action;
-	bool may_resend = action ? action_may_resend(action) : may_resend_undeclared(policy);
+	bool may_resend = action ? action_may_resend(action) : policy_has_downstream_key(policy);
 
 	/* A marker proves the write as soon as it shows, and before anyone can edit it away. */
 	if (action && action->probe.get.len && action->marker.at.len &&
@@ -562,7 +499,7 @@ int64_t policy_first_look_ms(const struct policy *policy)
 		return action->probe.every_ms;
 	if (action && action->probe.get.len)
 		return action->probe.settle_ms > 0 ? action->probe.settle_ms : 1;
-	return may_resend && !overrides_natural(policy) ? FIRST_LOOK_MS : 0;
+	return may_resend ? FIRST_LOOK_MS : 0;
 }
 
 int64_t policy_timeout_ms(const struct policy *policy)

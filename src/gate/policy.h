@@ -20,12 +20,6 @@ struct policy {
 	int64_t plain_retention_ms; /* of one that failed or was cancelled, and so took none */
 	const struct status_classes *statuses;
 	struct rule_downstream_key downstream_key; /* the action's, or the upstream's */
-	bool may_be_edit; /* an undeclared write with a key, which its upstream's `edits` may list
-			   */
-
-	bool is_named;			    /* see config/named.h */
-	bool is_guarded;		    /* it matches --guard or --once */
-	const struct rule_unique *named_by; /* of its --only pattern; or NULL */
 
 	/* For a tool call, these two replace `upstream`. */
 	const struct transport *transport;
@@ -65,13 +59,6 @@ const struct action *policy_find_redirected(const struct settings *settings,
 bool policy_is_redirected(const struct policy *policy, struct str path);
 
 /*
- * What is declared is protected, unless the service makes it idempotent by itself. Else a PUT or
- * DELETE is when it brings a token, and a protected method may go without where none is required.
- */
-bool policy_protects(const struct settings *settings, const struct action *action,
-		     struct str method, bool has_token);
-
-/*
  * Would a request with a token, of that method and path, be protected, and so leave a record?
  * Memory as it needs; without it the answer is no.
  */
@@ -84,10 +71,7 @@ struct policy policy_of(const struct settings *settings, const struct action *ac
 struct policy policy_of_exchange(const struct settings *settings, const struct exchange *exchange,
 				 const struct action *action);
 
-/* Makes it a named write, unless `named` is NULL. */
-void policy_use_pattern(struct policy *policy, const struct named_pattern *named);
-
-/* Is it a version 2 write with `unique`? */
+/* Is it a write with `unique`? */
 static inline bool policy_has_business_key(const struct policy *policy)
 {
 	return policy->action && policy->action->contract == CONTRACT_BUSINESS_KEY;
@@ -99,29 +83,25 @@ static inline bool policy_is_keyed(const struct policy *policy)
 	return !policy->action && policy->settings->protects_keyed;
 }
 
-/* Is it a write that a version 2 file protects, by either kind of key? It may have no action. */
+/* Is it a write that the file protects, by either kind of key? It may have no action. */
 static inline bool policy_is_declared_write(const struct policy *policy)
 {
 	const struct action *action = policy->action;
 
 	if (!action)
 		return policy_is_keyed(policy);
-	return action->contract != CONTRACT_VERSION_1 && !action->is_natural &&
-	       !action->inbox.is_declared;
+	return !action->is_natural && !action->inbox.is_declared;
 }
 
 /* Does an error such as `"ok": false` outweigh a success status? A profile has its own rules. */
 static inline bool policy_reads_body_errors(const struct policy *policy)
 {
-	return policy->is_named || policy_has_business_key(policy) ||
+	return policy_has_business_key(policy) ||
 	       (policy_is_declared_write(policy) &&
 		!(policy->action && policy->action->is_inherited));
 }
 
-/* Is it a named write with a business key? */
-bool policy_has_named_key(const struct policy *policy);
-
-/* Is its action natural, and does no pattern of the run override that? */
+/* Does it have an action that is natural? */
 bool policy_is_natural(const struct policy *policy);
 
 /* Without an action, this also selects the downstream key of that upstream. */

@@ -215,12 +215,12 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 				    "Only an operation with an unknown outcome can be resolved."},
 	[PROBLEM_NOT_REPEATABLE] =
 		{"not-repeatable", 409, "A repeat cannot be permitted", ADVICE_STOP, 0,
-		 "The operation is still in progress, or has the client's idempotency key or a "
-		 "business key. To free a business key, use op repeat --free-key."},
+		 "The operation is still in progress, or stops no write that this could allow. "
+		 "To free a business key, use op repeat --free-key."},
 	[PROBLEM_NOT_RELEASABLE] = {"not-releasable", 409, "No lock to release", ADVICE_STOP, 0,
 				    "The operation does not own a lock."},
 	[PROBLEM_NOT_SENDABLE] = {"not-sendable", 409, "Operation cannot be sent", ADVICE_STOP, 0,
-				  "An operator can send only a version 2 background write that has "
+				  "An operator can send only a background write that has "
 				  "left its queue, and only within its budget and caps."},
 	[PROBLEM_NOT_ERASABLE] = {"not-erasable", 409, "Operation cannot be erased", ADVICE_STOP, 0,
 				  "Only a finished operation can be erased, and only while no "
@@ -324,12 +324,8 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 		 "request was not sent."},
 	[PROBLEM_POSSIBLE_REPEAT] =
 		{"possible-repeat", 409, "An identical request was already made", ADVICE_STOP, 0,
-		 "The request or tool call has no idempotency key, so version 1 refused it as a "
-		 "possible repeat. It was not sent. The response quotes the earlier result, unless "
-		 "that came from another directory or environment. It says how to repeat the write "
-		 "on purpose. A restarted task also gets this for a write that differs, or has a "
-		 "new idempotency key. Version 2 uses it only under `per: content`, to refuse a "
-		 "tool call once that repeats a success."},
+		 "Under `per: content`, a tool call that repeats a success is refused once. It was "
+		 "not sent, and the response quotes the earlier result. Calling again sends it."},
 };
 
 const struct problem_kind *problem_kind(enum problem problem)
@@ -462,17 +458,6 @@ static void write_faults(struct json_writer *json, const struct problem_facts *f
 	}
 }
 
-static void write_earlier(struct json_writer *json, const struct problem_facts *facts)
-{
-	json_name(json, "earlier_response");
-	json_open_object(json);
-	json_name(json, "status");
-	json_integer(json, facts->earlier_status);
-	if (facts->earlier_body.len)
-		json_pair(json, "body", facts->earlier_body);
-	json_close_object(json);
-}
-
 static void write_retry(struct json_writer *json, const struct problem_facts *facts)
 {
 	json_name(json, "retry");
@@ -482,17 +467,6 @@ static void write_retry(struct json_writer *json, const struct problem_facts *fa
 	json_name(json, "after");
 	json_integer(json, problem_retry_after(facts));
 	json_close_object(json);
-}
-
-static void quote_earlier(struct buf *out, const struct problem_facts *facts)
-{
-	struct str body = str_trim(facts->earlier_body), quoted = str_cut(body, QUOTE_MAX);
-
-	buf_printf(out, " The earlier response had status %d", facts->earlier_status);
-	if (quoted.len)
-		buf_printf(out, ": %.*s%s", STR_ARG(quoted), quoted.len < body.len ? "..." : "");
-	else
-		buf_append_byte(out, '.');
 }
 
 bool problem_ends_with_command(const struct problem_facts *facts)
@@ -509,7 +483,7 @@ static void write_titled(struct buf *out, const struct problem_facts *facts)
 									   : facts->problem);
 	size_t faults = facts->faults ? facts->faults->count : 0;
 
-	buf_append_str(out, str_from(facts->title ? facts->title : kind->title));
+	buf_append_str(out, str_from(kind->title));
 	if (facts->detail && facts->detail[0])
 		buf_printf(out, ": %s", facts->detail);
 	else if (!faults && kind->help)
@@ -517,13 +491,11 @@ static void write_titled(struct buf *out, const struct problem_facts *facts)
 	for (size_t i = 0; i < faults && i < MESSAGE_FAULTS_MAX; i++)
 		buf_printf(out, " [%.*s: %s]", STR_ARG(facts->faults->faults[i].pointer),
 			   facts->faults->faults[i].detail);
-	if (facts->earlier_status)
-		quote_earlier(out, facts);
 }
 
 #define NOT_SENT "This request was not sent."
 
-/* NULL unless it is a version 2 refusal. */
+/* NULL unless it refuses a write. */
 static const char *lead_of(const struct problem_facts *facts)
 {
 	if (facts->lead || !facts->is_version_2 || facts->is_query)
@@ -557,7 +529,7 @@ void problem_message(struct buf *out, const struct problem_facts *facts)
 		buf_printf(out, "%s%.*s", rest.len ? " " : "", STR_ARG(rest));
 		return;
 	}
-	/* Version 1 shares these texts, and many of them repeat the lead's first sentence. */
+	/* Many of these texts repeat the lead's first sentence. */
 	buf_init(&titled, MESSAGE_MAX);
 	write_titled(&titled, facts);
 	rest = buf_str(&titled);
@@ -613,12 +585,7 @@ static void write_sdk_fields(struct json_writer *json, const struct problem_fact
 	struct buf message;
 
 	buf_init(&message, MESSAGE_MAX);
-	if (facts->summary && !facts->is_for_sdk)
-		buf_printf(&message, "%s: %s See `detail`%s.",
-			   facts->title ? facts->title : problem_kind(facts->problem)->title,
-			   facts->summary, facts->earlier_status ? " and `earlier_response`" : "");
-	else
-		problem_message(&message, facts); /* parts that do not fit are left out */
+	problem_message(&message, facts); /* parts that do not fit are left out */
 	json_pair(json, "message", buf_str(&message));
 	if (facts->is_graphql && !facts->faults)
 		write_graphql_errors(json, str_from(problem_kind(facts->problem)->slug),
@@ -655,13 +622,11 @@ void problem_write_fields(struct json_writer *json, const struct problem_facts *
 
 	snprintf(type, sizeof(type), "urn:counterfoil:problem:%s", kind->slug);
 	json_pair(json, "type", str_from(type));
-	json_pair(json, "title", str_from(facts->title ? facts->title : kind->title));
+	json_pair(json, "title", str_from(kind->title));
 	json_name(json, "status");
 	json_integer(json, problem_status(facts));
 	if (lead_of(facts))
 		write_whole_detail(json, facts);
-	else if (facts->summary && facts->is_for_sdk)
-		json_pair(json, "detail", str_from(facts->summary));
 	else if (facts->detail && facts->detail[0])
 		json_pair(json, "detail", str_from(facts->detail));
 	if (facts->faults)
@@ -670,8 +635,6 @@ void problem_write_fields(struct json_writer *json, const struct problem_facts *
 		write_rule(json, facts);
 	if (facts->id)
 		write_operation(json, "operation", facts->id, facts->state);
-	if (facts->earlier_status)
-		write_earlier(json, facts);
 	if (facts->finish_by_ms)
 		json_put_time(json, "finish_by", facts->finish_by_ms);
 	write_retry(json, facts);

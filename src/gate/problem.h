@@ -110,7 +110,6 @@ struct problem_facts {
 	enum advice advice;
 	const char *title;		     /* NULL: the kind's own */
 	const char *detail;		     /* this occurrence's own sentence; NULL: none */
-	const char *summary;		     /* of a long detail, with the next step; or NULL */
 	const struct operation_id *id;	     /* of the operation it is about; NULL: none */
 	enum operation_state state;	     /* of that operation */
 	const struct command_faults *faults; /* of a command: each field that is wrong; or NULL */
@@ -120,12 +119,7 @@ struct problem_facts {
 	const struct store_rule_view *view; /* lock-held, version-mismatch, budget-…; or NULL */
 	enum operation_state holder_state;  /* of view->holder */
 
-	/* The response to the request that this one may repeat; status 0: none is shown. */
-	int earlier_status;
-	struct str earlier_body; /* UTF-8; possibly its start only */
-
 	enum client_mode client_mode; /* how problem_answer() presents it */
-	bool is_for_sdk;	      /* the client shows its user only a message field */
 	bool is_graphql;	      /* the client expects `errors` */
 	bool needs_plain_json;	      /* whatever format the client would otherwise get */
 	struct str rpc_id;	      /* of the JSON-RPC call that it answers, as JSON; or empty */
@@ -139,7 +133,7 @@ struct problem_facts {
 	int64_t finish_by_ms; /* the gateway finishes the write until then, without a retry; or 0 */
 };
 
-/* In a version 2 detail, this separates the cause from the remedy. */
+/* In a detail, this separates the cause from the remedy. */
 #define FOR_OPERATOR "For the operator only: "
 
 static inline bool problem_is_unknown(enum problem problem)

@@ -77,8 +77,7 @@ const struct action *operation_action(const struct settings *settings,
 	struct fingerprint_error unused;
 	struct arena mem;
 
-	if (settings_is_version_2(settings) && operation->action.len &&
-	    !settings_is_approve_action(operation->action)) {
+	if (operation->action.len && !settings_is_approve_action(operation->action)) {
 		arena_init(&mem, PATH_MEMORY);
 		(void)path_normalise_unrouted(path, &mem, &path, &unused);
 		found = find_by_route(settings, operation, path);

@@ -78,7 +78,7 @@ void projects_close(struct gate *gate);
 const struct settings *gate_settings_of(const struct gate *gate,
 					const struct store_operation *operation);
 
-/* Any thread: its action, which in version 2 may have another name by now; or NULL. */
+/* Any thread: its action, which may have another name by now; or NULL. */
 const struct action *operation_action(const struct settings *settings,
 				      const struct store_operation *operation);
 

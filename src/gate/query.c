@@ -105,20 +105,19 @@ static const char *read_texts(struct str query, bool may_choose_account, struct 
 	return wrong;
 }
 
-struct str query_key_parameter(const struct settings *settings, struct str query)
+struct str query_key_parameter(struct str query)
 {
 	struct str unused;
 
-	return settings_is_version_2(settings) && query_find(query, STR("business_key"), &unused) &&
+	return query_find(query, STR("business_key"), &unused) &&
 			       !query_find(query, STR("token"), &unused)
 		       ? STR("business_key")
 		       : STR("token");
 }
 
-const char *query_business_key(const struct settings *settings, struct str query, struct arena *mem,
-			       struct str *out_key)
+const char *query_business_key(struct str query, struct arena *mem, struct str *out_key)
 {
-	if (str_equal(query_key_parameter(settings, query), STR("token")))
+	if (str_equal(query_key_parameter(query), STR("token")))
 		return NULL;
 	return read_filter(query, STR("business_key"), mem,
 			   "business_key must be the percent-encoded value of a business key.",

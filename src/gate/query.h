@@ -64,10 +64,9 @@ struct settings;
  * The parameter by which a client's list names its write, and which is therefore no credential.
  * Beside `token`, clients repeat their write's own parameters, so `business_key` may be the API's.
  */
-struct str query_key_parameter(const struct settings *settings, struct str query);
+struct str query_key_parameter(struct str query);
 
 /* Reads `business_key` if it is that parameter. Returns NULL, or what is wrong. */
-const char *query_business_key(const struct settings *settings, struct str query, struct arena *mem,
-			       struct str *out_key);
+const char *query_business_key(struct str query, struct arena *mem, struct str *out_key);
 
 #endif

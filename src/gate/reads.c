@@ -145,7 +145,7 @@ static enum access classify_read(struct inspection *inspection)
 		return ACCESS_BY_METHOD;
 	kind = inspection->type.type.len ? media_type_kind(&inspection->type) : BODY_FORM;
 	/* Some frameworks look for the word anywhere in the header. */
-	if (kind == BODY_OPAQUE && settings_distrusts_clients(inspection->settings) &&
+	if (kind == BODY_OPAQUE &&
 	    text_contains_nocase(
 		    str_after(headers_value(inspection->routed->head, STR("Content-Type")),
 			      STR(";")),

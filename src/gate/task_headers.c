@@ -2,10 +2,7 @@
 #include "gate/task_headers.h"
 
 #include "base/terminal.h"
-#include "config/mcp.h"
-#include "config/named.h"
 #include "gate/headers.h"
-#include "gate/reads.h"
 
 /* Control characters would be shown as escapes, which no filter matches. */
 static bool is_printable(struct str id)
@@ -67,20 +64,6 @@ static bool read_id(struct exchange *exchange, struct str name, struct str *out_
 			      .at);
 }
 
-bool task_headers_read(struct exchange *exchange, struct problem_facts *out_refusal)
-{
-	const struct http_request *http = &exchange->request;
-	struct task_attempt job;
-
-	if (!http_field_find(http->fields, http->field_count, STR(ATTEMPT_HEADER)))
-		return true;
-	if (!read_id(exchange, STR(TASK_HEADER), &job.task, out_refusal) ||
-	    !read_id(exchange, STR(ATTEMPT_HEADER), &job.attempt, out_refusal))
-		return false;
-	exchange->job = job;
-	return true;
-}
-
 bool task_headers_read_each(struct exchange *exchange, struct problem_facts *out_refusal)
 {
 	const struct http_request *http = &exchange->request;
@@ -93,49 +76,6 @@ bool task_headers_read_each(struct exchange *exchange, struct problem_facts *out
 	if (exchange->adoption)
 		*interception_of(exchange)->has_jobs = true;
 	return read_id(exchange, STR(ATTEMPT_HEADER), &exchange->job.attempt, out_refusal);
-}
-
-bool task_headers_remember(const struct settings *settings, const struct exchange *exchange,
-			   const struct action *action)
-{
-	return exchange->named || action_may_be_named(action) ||
-	       (!action && reads_upstream(settings, exchange->upstream)->profile.len);
-}
-
-/* A pattern applies to every host. */
-static bool has_named_writes(const struct settings *settings, const struct exchange *exchange)
-{
-	const struct routed_request routed = {.upstream = exchange->upstream, .is_by_host = true};
-	const struct settings_mcp_server *server =
-		settings_remote_server(settings, exchange->upstream);
-
-	if (settings->named.count || (server && server->has_actions))
-		return true;
-	for (size_t i = 0; i < settings->action_count; i++) {
-		const struct action *action = &settings->actions[i];
-
-		if (action_may_be_named(action) && !action->tool.len &&
-		    reads_action_applies(settings, &routed, action))
-			return true;
-	}
-	return false;
-}
-
-bool task_headers_admit(const struct settings *settings, const struct exchange *exchange,
-			struct problem_facts *out_refusal)
-{
-	if (adoption_is_remote(exchange->adoption) && !has_named_writes(settings, exchange))
-		return refuse(
-			out_refusal,
-			"A task remembers only named writes, and this upstream has none. "
-			"Have the gateway's operator declare an action, or send no " ATTEMPT_HEADER
-			" header to this host. Nothing was sent.");
-	return has_named_writes(settings, exchange) ||
-	       refuse(out_refusal,
-		      "This request's task remembers only named writes, and its upstream has "
-		      "none. Declare an action for each write that matters, or name it with "
-		      "`counterfoil run --only`. If none does, send no " ATTEMPT_HEADER
-		      " header to this host. Nothing was sent.");
 }
 
 bool task_headers_are_label(const struct http_field *fields, size_t count)

@@ -52,9 +52,8 @@ const char *tunnel_refusal(const struct settings *settings,
 			   const struct settings_upstream *upstream, const struct caller *caller,
 			   struct str path)
 {
-	if (upstream->credential.secret.len && settings_distrusts_clients(settings))
-		return settings_is_version_2(settings) ? "The " IS_MASKED
-						       : "With proxy.listen, the " IS_MASKED;
+	if (upstream->credential.secret.len)
+		return "The " IS_MASKED;
 	for (size_t i = 0; i < upstream->websockets.count; i++) {
 		if (route_matches(&upstream->websockets.routes[i].route, path, NULL))
 			return NULL;

@@ -32,7 +32,6 @@
 
 struct exchange;
 struct connection;
-struct keyless_options;
 struct receipt_watch;
 struct server;
 struct tls_context;
@@ -142,10 +141,9 @@ struct exchange {
 	/* for the service to fill */
 	const struct exchange_events *events;
 	void *owner;
-	struct body_check *body_check;	       /* or NULL */
-	struct receipt_watch *watch;	       /* see receipt.h; or NULL */
-	const struct keyless_options *keyless; /* see gate/version_1/keyless.h; or NULL */
-	struct unmarking *unmarking;	       /* see gate/upstream/unmarking.h; or NULL */
+	struct body_check *body_check; /* or NULL */
+	struct receipt_watch *watch;   /* see receipt.h; or NULL */
+	struct unmarking *unmarking;   /* see gate/upstream/unmarking.h; or NULL */
 	size_t upstream; /* that its host leads to; 0, the default, unless it was intercepted */
 	struct str full_target; /* the target as it was sent */
 	bool has_base_path;	/* which began with that upstream's base path */
@@ -154,18 +152,6 @@ struct exchange {
 
 	/* Set by named_route_match(). */
 	struct operation_names operations;
-	const struct named_pattern *named; /* in the settings that route it; or NULL */
-	bool only_resembles_named;
-
-	/* request_kind_pattern()'s result, once it is known */
-	bool has_pattern;
-	enum pattern_kind pattern;
-
-	bool is_large_asset; /* see task_write_admit_asset() */
-	bool has_body_hash;  /* once request_kind_of() has needed it */
-	struct hash body_hash;
-
-	enum { KEY_UNCHECKED, KEY_UNUSED, KEY_OF_HTTP_WRITE } key_use; /* see pass_check_key() */
 
 	/* its connection's */
 	struct connection *connection; /* NULL once it has gone */

@@ -239,7 +239,8 @@ static void decided(struct store_command *command)
 	}
 	if (command->result == STORE_OTHER) {
 		api_problem(call, PROBLEM_NOT_CANCELLABLE,
-			    "Nothing was cancelled. --no-retry needs a write of a version 2 file. "
+			    "Nothing was cancelled. --no-retry does not apply to a write from "
+			    "version 1. "
 			    "Cancel it without that option.");
 		return;
 	}

@@ -1,16 +1,15 @@
 /*
- * Lets a write without an idempotency key be repeated on purpose. Nothing is sent from here: the
- * next identical request runs as a new operation. The permission and its audit entry commit
- * together. With free_key, the next write with the operation's business key runs instead.
+ * Lets a write be repeated on purpose: frees its business key, or without free_key ends the hold of
+ * a stored version 1 write. Nothing is sent from here. The change and its audit entry commit
+ * together.
  */
 #include "admin/api/api.h"
 
 #include "admin/api/decision.h"
 #include "config/mcp.h"
 #include "core/path_mask.h"
+#include "core/token.h"
 #include "gate/caller/random_key.h"
-#include "gate/project.h"
-#include "gate/version_1/keyless.h"
 
 enum { WHY_MAX = 2000 };
 
@@ -29,14 +28,6 @@ static const char *why_key_stays(const struct store_command *command)
 		return "The operation's outcome is unknown, so it keeps its business key. Check "
 		       "the upstream, and record the outcome with op resolve.";
 	return NULL;
-}
-
-static bool sends_retries(const struct api_call *call, const struct store_operation *operation)
-{
-	const struct settings *settings = gate_settings_of(call->admin->gate, operation);
-
-	return operation->is_version_2 ||
-	       (settings_is_version_2(settings) && !settings->is_built_in);
 }
 
 static void permitted(struct store_command *command)
@@ -58,33 +49,17 @@ static void permitted(struct store_command *command)
 			"The operation is still in progress. Wait for it to end, or cancel it.");
 		return;
 	}
-	if (command->result == STORE_EXISTS) {
-		api_problem(call, PROBLEM_NOT_REPEATABLE,
-			    "This operation no longer blocks a different write. Send that write "
-			    "again, and allow it if it is refused.");
-		return;
-	}
 	api_json_begin(&json, &body);
 	json_open_object(&json);
 	json_pair(&json, "id", command->administration.subject);
 	json_pair(&json, "method", command->operation.method);
 	json_pair(&json, "path", path_mask(command->operation.path, &room));
 	json_pair(&json, "state", str_from(operation_state_name(command->operation.state)));
-	if (command->frees_key && !command->permit)
+	if (command->frees_key) {
 		json_pair(&json, "allows", STR("business_key"));
-	else if (command->operation.origin.flags & ORIGIN_TASK)
-		json_pair(&json, "scope", STR("task"));
-	if (command->frees_key && !command->permit && sends_retries(call, &command->operation)) {
 		json_name(&json, "sends_retries");
 		json_boolean(&json, true);
 	}
-	if (command->permit)
-		json_pair(&json, "allows",
-			  command->permit == PERMIT_DIFFERENT ? STR("different")
-							      : STR("identical"));
-	if (command->permit == PERMIT_REPLACEMENT && has_http_client_key(&command->operation) &&
-	    !key_is_uuid(command->operation.token) && !command->frees_key)
-		json_pair(&json, "needs", STR("new_key"));
 	json_close_object(&json);
 	api_json_end(call, 200, &body);
 }
@@ -94,7 +69,7 @@ static bool is_from_run(const struct store_command *found)
 	return store_found(found)->attempt_count && store_found(found)->attempts[0].run.len;
 }
 
-/* See keyless_has_doubtful_key(). */
+/* Version 1 matched such a write by its content, as if it had no key. */
 static bool may_have_sdk_key(const struct store_command *found)
 {
 	struct str token = found->operation.token;
@@ -109,19 +84,21 @@ static bool may_have_sdk_key(const struct store_command *found)
 static const char *why_not(const struct store_command *found)
 {
 	const struct store_operation *operation = &found->operation;
+	bool is_of_version_1 =
+		!operation->is_version_2 &&
+		!(header_digests_flags(operation->header_digests) & HEADERS_SECTIONS);
 
-	if (operation->origin.flags & ORIGIN_TASK)
-		return NULL; /* it may hold other writes of its task */
-	if (has_http_client_key(operation) && !may_have_sdk_key(found))
-		return "The gateway did not generate this operation's idempotency key. To repeat "
-		       "the write, send it with a new key.";
 	if (found->view.unique_freed_ms)
 		return "The operation's business key was freed, so it stops no other write.";
-	if (found->view.has_unique && operation->state != STATE_FAILED &&
-	    operation->state != STATE_CANCELLED)
+	if (found->view.has_unique &&
+	    (record_is_forbidden(operation) ||
+	     (operation->state != STATE_FAILED && operation->state != STATE_CANCELLED)))
 		return "The operation has a business key, which allows only one such write. If its "
 		       "effect was undone, free the key with --free-key.";
-	return NULL;
+	if (has_http_client_key(operation) && !(is_of_version_1 && may_have_sdk_key(found)))
+		return "The gateway did not generate this operation's idempotency key. To repeat "
+		       "the write, send it with a new key.";
+	return is_of_version_1 ? NULL : "The operation stops no other write. Send the write again.";
 }
 
 static void found(struct store_command *command)
@@ -131,9 +108,6 @@ static void found(struct store_command *command)
 	const struct store_operation operation = command->operation;
 	const struct json_value *free_key = json_member(call->body, STR("free_key"));
 	bool frees_key = free_key && free_key->type == JSON_TRUE;
-	bool frees_own = frees_key && !command->view.has_unique && is_from_run(command) &&
-			 operation_is_terminal(operation.state) &&
-			 (has_http_client_key(&operation) || operation.origin.flags & ORIGIN_TASK);
 	struct decision decision = {0};
 	char id[OPERATION_ID_TEXT + 1];
 	struct str subject;
@@ -153,11 +127,8 @@ static void found(struct store_command *command)
 	call->command = (struct store_command){
 		.kind = STORE_PERMIT,
 		.frees_key = frees_key,
-		.permit = frees_own ? PERMIT_REPLACEMENT : PERMIT_ORDINARY,
-		.spares_replay = api_text(call, "allows").len > 0,
 		.operation = {.id = operation.id, .account = operation.account},
-		.administration = {.event = frees_key && !frees_own ? "business_key_freed"
-								    : "repeat_permitted",
+		.administration = {.event = frees_key ? "business_key_freed" : "repeat_permitted",
 				   .subject = subject,
 				   .account = operation.account,
 				   .by = decision.by,
@@ -169,14 +140,10 @@ static void found(struct store_command *command)
 void api_permit_repeat(struct api_call *call)
 {
 	const struct json_value *free_key = json_member(call->body, STR("free_key"));
-	struct str allows = api_text(call, "allows");
 	struct operation_id id;
 
 	if (api_text(call, "why").len > WHY_MAX)
 		api_problem(call, PROBLEM_BODY_MALFORMED, "\"why\" must be at most 2000 bytes.");
-	else if (allows.len && !str_equal(allows, STR("different")))
-		api_problem(call, PROBLEM_BODY_MALFORMED,
-			    "\"allows\" must be \"different\", or left out.");
 	else if (free_key && free_key->type != JSON_TRUE && free_key->type != JSON_FALSE)
 		api_problem(call, PROBLEM_BODY_MALFORMED, "\"free_key\" must be true or false.");
 	else if (api_operation_id(call, &id))

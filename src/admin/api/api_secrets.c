@@ -304,8 +304,7 @@ void api_set_secret(struct api_call *call)
 	}
 	change->value = secret_join_lines(change->name, value->string);
 	fault = secret_value_fault(change->value);
-	if (!fault && str_equal(change->name, STR(SECRET_PROXY_CA)) &&
-	    settings_distrusts_clients(gate_settings(call->admin->gate))) {
+	if (!fault && str_equal(change->name, STR(SECRET_PROXY_CA))) {
 		char why[X509_WHY_SIZE];
 		struct x509_pair ca;
 

@@ -12,8 +12,7 @@
 
 static const struct api_member why[] = {{"why", true}, {0}};
 static const struct api_member cancel[] = {{"why", true}, {"no_retry", false}, {0}};
-static const struct api_member repeat[] = {
-	{"why", true}, {"allows", true}, {"free_key", false}, {0}};
+static const struct api_member repeat[] = {{"why", true}, {"free_key", false}, {0}};
 static const struct api_member snapshot[] = {{"step", true}, {0}};
 static const struct api_member sign_in[] = {{"key", true}, {"link", true}, {0}};
 static const struct api_member resolve[] = {
@@ -238,7 +237,7 @@ static const struct api_endpoint endpoints[] = {
 		.body = API_BODY_OBJECT,
 		.members = repeat,
 		.handler = api_permit_repeat,
-		.summary = "let the next identical request without a key run as a new operation",
+		.summary = "free an operation's business key, or end its upgrade hold",
 	},
 	{
 		.method = "POST",

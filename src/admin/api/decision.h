@@ -60,7 +60,7 @@ const char *decision_read_response(struct decision *decision, const struct actio
 
 /*
  * After that: NULL, or a message that names the field in which the response contradicts the write.
- * `business_key` selected the write, or is empty. Version 1 compares only with one.
+ * `business_key` selected the write, or is empty.
  */
 const char *decision_compare_response(const struct decision *decision,
 				      const struct settings *settings,

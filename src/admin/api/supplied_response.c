@@ -114,7 +114,7 @@ static bool misses_success(const struct action *action, struct str body, struct 
 	return !facts.confirms;
 }
 
-/* The job can still fail, so version 2 follows it instead of recording a success. */
+/* The job can still fail, so the gateway follows it instead of recording a success. */
 static const char *follow_job(struct decision *decision, const struct action *action,
 			      const struct store_operation *operation,
 			      const struct response_facts *facts)
@@ -123,7 +123,6 @@ static const char *follow_job(struct decision *decision, const struct action *ac
 			job_location(decision->answer.headers).len;
 
 	if (!action->job.is_declared || facts->job != JOB_PENDING ||
-	    action->contract == CONTRACT_VERSION_1 ||
 	    (operation->state == STATE_COMPLETED && !facts->job_state.len))
 		return NULL;
 	if (!can_poll || operation->state != STATE_UNKNOWN || operation->job.accepted_ms)
@@ -254,7 +253,7 @@ const char *decision_compare_response(const struct decision *decision,
 	struct str field = STR(""), message;
 	bool is_rpc = false;
 
-	if (!action || (!settings_is_version_2(settings) && !business_key.len))
+	if (!action)
 		return NULL;
 	input.request = request_of(&policy, found, &is_rpc);
 	if (is_rpc && !action->tool.len && decision->answer.body.len &&

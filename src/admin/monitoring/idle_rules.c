@@ -118,7 +118,7 @@ static void write_run_only(const struct gate *gate, const struct loaded_file *fi
 	for (size_t i = 0; i < settings->mcp.server_count; i++) {
 		const struct settings_mcp_server *server = &settings->mcp.servers[i];
 
-		if (server->is_remote && settings_is_version_2(settings) &&
+		if (server->is_remote &&
 		    (server->has_actions || settings->undeclared == SETTINGS_UNDECLARED_DENY) &&
 		    !is_reached(gate, file->path, server->name))
 			write_server(server, file, json);

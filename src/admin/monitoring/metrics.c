@@ -12,7 +12,6 @@
 #include "gate/background/background.h"
 #include "gate/background/cap_usage.h"
 #include "gate/peers/peers.h"
-#include "gate/report/version_1/keyless_report.h"
 #include "gate/server/refused_reload.h"
 #include "gate/upstream/pauses.h"
 
@@ -91,28 +90,6 @@ static void write_problems(const struct gate *gate, struct buf *out)
 		write_labelled(out, "problems_total", "problem",
 			       problem_kind((enum problem)i)->slug, count);
 	}
-}
-
-static void write_repeats(const struct gate *gate, struct buf *out)
-{
-	static const char *const names[] = {"repeats_stopped_total", "repeats_observed_total"};
-	static const char *const helps[] = {
-		"Version 1: HTTP writes without an idempotency key that matched an earlier one and "
-		"were not sent. The result `held` counts possible repeats.",
-		"Version 1: HTTP writes that were sent only because without_token is observe, by "
-		"the result they would have had."};
-
-	for (int i = 0; i < 2; i++) {
-		describe(out, names[i], "counter", helps[i]);
-		for (int result = 0; result < METRICS_REPEAT_RESULTS; result++)
-			write_labelled(out, names[i], "result",
-				       keyless_result_name((enum keyless_result)result),
-				       SUM_OF(gate, repeats, i * METRICS_REPEAT_RESULTS + result));
-	}
-	write_number(out, "repeats_sent_total", "counter",
-		     "Version 1: HTTP writes without an idempotency key that matched an earlier "
-		     "one and were sent again. Idempotent writes do not count.",
-		     SUM(gate, repeats_sent));
 }
 
 static void write_passed(const struct gate *gate, struct buf *out)
@@ -477,7 +454,6 @@ void admin_metrics(const struct admin *admin, struct buf *out)
 	gate_store_stats(gate, &stats);
 	write_requests(gate, out);
 	write_problems(gate, out);
-	write_repeats(gate, out);
 	write_passed(gate, out);
 	write_background(gate, out);
 	write_by_upstream(gate, out, PAUSE_ACTIVE, "upstream_paused",

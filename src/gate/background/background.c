@@ -404,9 +404,9 @@ static bool post_wish(struct gate *gate, const struct wish *wish)
 	return is_added;
 }
 
-bool background_find_out(struct gate *gate, const struct operation_id *id, bool is_edit)
+bool background_find_out(struct gate *gate, const struct operation_id *id)
 {
-	return post_wish(gate, &(struct wish){.id = *id, .is_edit = is_edit});
+	return post_wish(gate, &(struct wish){.id = *id});
 }
 
 bool background_probe(struct gate *gate, const struct operation_id *id)

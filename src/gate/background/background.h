@@ -34,9 +34,9 @@ void background_wake(struct gate *gate);
 /*
  * Find out about this unknown operation now: somebody waits in the waiting room, and is called
  * once this try has ended, whatever came of it. Any thread. False: there are too many; nobody
- * will be called for it. With `is_edit`, the waiting retry is an edit, so it may be resent.
+ * will be called for it.
  */
-bool background_find_out(struct gate *gate, const struct operation_id *id, bool is_edit);
+bool background_find_out(struct gate *gate, const struct operation_id *id);
 
 /* The same with one probe, after which nothing is resent. */
 bool background_probe(struct gate *gate, const struct operation_id *id);

@@ -92,9 +92,8 @@ struct notifier {
 struct wish {
 	struct list link;
 	struct operation_id id;
-	bool is_edit;						  /* see background_find_out() */
 	enum wish_kind { WISH_RETRY, WISH_PROBE, WISH_DUE } kind; /* the most demanding first */
-	uint64_t account; /* in the lane of a version 2 file; otherwise 0 */
+	uint64_t account;					  /* while it waits in a lane */
 };
 
 struct background {

@@ -327,8 +327,7 @@ static bool is_misrouted(const struct errand *errand, const struct action *actio
 	const struct settings_upstream *upstream = policy_upstream(&errand->policy);
 	struct str place = errand->request->key_place;
 
-	if (!settings_is_version_2(errand->policy.settings) || !action ||
-	    errand->lane->index >= errand->policy.settings->upstream_count ||
+	if (!action || errand->lane->index >= errand->policy.settings->upstream_count ||
 	    (action->upstream == errand->lane->index &&
 	     str_equal(upstream->name, upstream_plain_name(errand->operation->upstream))))
 		return false;

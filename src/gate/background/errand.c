@@ -174,7 +174,7 @@ static void not_sent(struct errand *errand, int retry_after_s, const char *why)
 
 	if (errand->finish_by_ms) { /* only its deadline limits the attempts */
 		errand->wait.until_ms =
-			retry_after_end_ms(&errand->policy, retry_after_s, now_ms(errand));
+			retry_after_end_ms(retry_after_s, now_ms(errand));
 		errand->next_ms = MAX(finish_backoff_ms(errand), errand->wait.until_ms);
 		conclude(errand, EVENT_NOT_SENT, why);
 		return;
@@ -322,7 +322,7 @@ static void lost_sight(struct errand *errand, const char *why)
 	};
 
 	errand->wait.until_ms =
-		retry_after_end_ms(&errand->policy, errand->forward.retry_after_s, facts.now_ms);
+		retry_after_end_ms(errand->forward.retry_after_s, facts.now_ms);
 	if (refuses_retry(errand))
 		errand->next_ms = INT64_MAX;
 	else if (is_duplicate(errand))

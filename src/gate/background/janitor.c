@@ -48,15 +48,6 @@ static unsigned purges_wanted(struct janitor *janitor)
 	return (unsigned)MIN(purges, JANITOR_PURGES_MAX);
 }
 
-static bool has_version_2(const struct gate *gate)
-{
-	const struct settings *settings = gate_settings(gate);
-
-	while (settings && !settings_is_version_2(settings))
-		settings = gate_next_settings(gate, settings);
-	return settings != NULL;
-}
-
 static void time_to_purge(struct loop_timer *timer)
 {
 	struct janitor *janitor = list_entry(timer, struct janitor, timer);
@@ -78,7 +69,7 @@ static void time_to_purge(struct loop_timer *timer)
 			.done = purged,
 			.owner = janitor,
 			.purge.tombstone_ms = gate_tombstones_ms(janitor->gate),
-			.purge.with_abandoned = i == 0 && has_version_2(janitor->gate),
+			.purge.with_abandoned = i == 0,
 		};
 		gate_ask(&janitor->gate->control, &janitor->commands[i]);
 	}

@@ -23,7 +23,7 @@ const char *late_probe_find_action(const struct settings *settings,
 	const struct store_operation *write = &found->operation;
 	struct policy policy;
 
-	if (write->action.len || !settings_is_version_2(settings))
+	if (write->action.len)
 		return NULL;
 	if (write->state != STATE_UNKNOWN)
 		return "The write had no action, and its request is no longer stored. Test the "

@@ -1,4 +1,4 @@
-/* Applies a probe that was declared or changed after a version 2 write was sent. Pure. */
+/* Applies a probe that was declared or changed after a write was sent. Pure. */
 #ifndef GATE_LATE_PROBE_H
 #define GATE_LATE_PROBE_H
 
@@ -14,7 +14,7 @@ struct late_search {
 };
 
 /*
- * For an operator's probe of a version 2 write that had no action: sets *action to the one that
+ * For an operator's probe of a write that had no action: sets *action to the one that
  * its retry would have. Returns why there is no probe to use, or NULL, also for any other write.
  */
 const char *late_probe_find_action(const struct settings *settings,

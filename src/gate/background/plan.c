@@ -19,30 +19,12 @@
 #include "gate/profile_key.h"
 #include "gate/project.h"
 #include "gate/upstream/forward.h"
-#include "gate/upstream/version_1/edits.h"
 #include "store/store.h"
 
 #include <sys/param.h>
 
 /* Background resends under a marker. A deleted resource frees its marker, so they end soon. */
 enum { MARKER_ATTEMPTS_MAX = 6, MARKER_RESENDS_FOR_MS = 60 * 60 * 1000 };
-
-/* Only its client's retry resends an edit: one of the gateway's own could undo a later edit. */
-static bool is_edit(const struct plan_facts *facts)
-{
-	const struct store_request *stored = facts->request;
-	const struct edit_request request = {
-		.method = stored->method,
-		.target = stored->target,
-		.content_type = http_line_value(stored->headers, STR("Content-Type")),
-		.content_encoding = http_line_value(stored->headers, STR("Content-Encoding")),
-		.body = stored->body,
-		.is_listed = facts->is_edit,
-	};
-
-	return !settings_is_version_2(facts->policy->settings) && !facts->policy->action &&
-	       stored->method.len && edits_classify(facts->policy, &request) == EDIT_PLAIN;
-}
 
 static bool has_probe(const struct plan_facts *facts)
 {
@@ -66,11 +48,10 @@ const char *plan_question(const struct policy *policy, const struct store_operat
 
 	if (plan_has_other_profile(policy, operation))
 		return "the profile was changed after the request was sent";
-	if (settings_is_version_2(policy->settings) && !recovery.question.len &&
-	    recovery.unmarked.len)
+	if (!recovery.question.len && recovery.unmarked.len)
 		return "the request could not carry the marker that the probe searches for";
 	/* A probe that follows a job proves no absence, so it may ask at the new address. */
-	if (operation->job.accepted_ms && settings_is_version_2(policy->settings) &&
+	if (operation->job.accepted_ms &&
 	    inquiry_unmark(&policy->action->probe, policy_upstream(policy)->former_service,
 			   recovery.question, out_question))
 		return NULL;
@@ -82,9 +63,6 @@ const char *plan_question(const struct policy *policy, const struct store_operat
 
 enum plan_step plan_first(const struct plan_facts *facts)
 {
-	if (facts->is_wished && is_edit(facts) &&
-	    downstream_key_is_for(facts->request->key_place, policy_service(facts->policy)))
-		return PLAN_RESEND;
 	/* A probe that is always throttled must not keep a safe resend from its turn. */
 	if (retry_after_read(facts->operation->reason, facts->now_ms).is_of_probe &&
 	    plan_may_resend(facts))
@@ -145,7 +123,7 @@ static bool may_race_with_retry(const struct plan_facts *facts)
 	       !policy_upstream(facts->policy)->is_implicit;
 }
 
-/* In version 2, any write without an action may be an edit, also once the file has changed. */
+/* Any write without an action may be an edit, also once the file has changed. */
 static bool may_be_edit(const struct plan_facts *facts)
 {
 	const struct store_operation *write = facts->operation;
@@ -153,7 +131,7 @@ static bool may_be_edit(const struct plan_facts *facts)
 	if (policy_is_keyed(facts->policy))
 		return true;
 	return !write->action.len &&
-	       ((settings_is_version_2(facts->policy->settings) && !facts->policy->action) ||
+	       (!facts->policy->action ||
 		header_digests_flags(write->header_digests) & HEADERS_SECTIONS);
 }
 
@@ -161,8 +139,7 @@ static bool needs_retry(const struct plan_facts *facts)
 {
 	return facts->policy->downstream_key.is_retry_only || facts->operation->is_stopped ||
 	       may_be_edit(facts) ||
-	       (profile_key_applies(facts->policy) &&
-		(may_race_with_retry(facts) || is_edit(facts)));
+	       (profile_key_applies(facts->policy) && may_race_with_retry(facts));
 }
 
 bool plan_may_resend(const struct plan_facts *facts)
@@ -386,7 +363,7 @@ static int64_t longest_pause_ms(const struct rhythm *rhythm, const struct plan_f
 {
 	int64_t longest_ms = facts->now_ms - rhythm->since_ms;
 
-	/* Version 2 notices the end of an outage after a tenth of its length. */
+	/* A declared write notices the end of an outage after a tenth of its length. */
 	if (policy_is_declared_write(facts->policy) && longest_ms > PLAN_POLL_MAX_MS)
 		longest_ms = MAX(longest_ms / 10, PLAN_POLL_MAX_MS);
 	if (longest_ms > PLAN_PAUSE_MAX_MS)

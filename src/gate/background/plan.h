@@ -33,7 +33,6 @@ struct plan_facts {
 			       has   passed although the clock does not show it */
 	int64_t trusted_ms; /* see struct steps */
 	bool is_wished;	    /* its caller asks for it now */
-	bool is_edit;	    /* that caller's retry is one, perhaps only by its run's --idempotent */
 	bool assumes_key;   /* `request` was not loaded, so it has only a method and some headers */
 };
 
@@ -85,11 +84,11 @@ bool plan_was_rejected(const struct policy *policy, const struct store_operation
  */
 bool plan_trusts_absence(const struct policy *policy, const struct store_operation *operation);
 
-/* In version 2: will its downstream key let a resend find out, without waiting for probe.settle? */
+/* Will its downstream key let a resend find out, without waiting for probe.settle? */
 bool plan_relies_on_key(const struct policy *policy, const struct store_operation *operation,
 			int64_t now_ms);
 
-/* For an unknown version 2 write: how long until a retry can get further. -1: it needs an operator.
+/* For an unknown write: how long until a retry can get further. -1: it needs an operator.
  */
 int64_t plan_time_left_ms(const struct policy *policy, const struct store_operation *operation,
 			  int64_t now_ms);

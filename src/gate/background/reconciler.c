@@ -100,8 +100,7 @@ static bool enter_lane(struct trial *trial)
 		return true;
 	if (lane->trying >= lane_asks_max(lane) && !trial->resolution) {
 		wish_wait_in(lane, &trial->found.operation,
-			     (struct wish){.is_edit = trial->is_edit,
-					   .kind = trial->only_probes ? WISH_PROBE : WISH_RETRY});
+			     (struct wish){.kind = trial->only_probes ? WISH_PROBE : WISH_RETRY});
 		release(trial);
 		reconciler_take_wishes(background);
 		return false;
@@ -157,7 +156,6 @@ static struct plan_facts facts_of(const struct trial *trial)
 		.trusted_ms = background->steps.trusted_ms - skipped_ms,
 		.lost_ms = steps_lost_since(&background->steps, operation->sent_ms),
 		.is_wished = trial->is_wished,
-		.is_edit = trial->is_edit,
 	};
 }
 
@@ -304,7 +302,7 @@ static void asked(struct ask *ask)
 {
 	struct trial *trial = ask->owner;
 
-	trial->throttled_ms = retry_after_end_ms(&trial->policy, ask->retry_after_s,
+	trial->throttled_ms = retry_after_end_ms(ask->retry_after_s,
 						 background_wall_ms(trial->background));
 	if (ask->status == 429 || trial->resolution)
 		throttle(trial, trial->throttled_ms);

@@ -19,7 +19,6 @@ struct trial {
 	struct background *background;
 	struct operation_id id;
 	bool is_wished;	      /* by a caller; else it was due */
-	bool is_edit;	      /* see background_find_out() */
 	bool only_probes;     /* see background_probe() */
 	int64_t throttled_ms; /* Unix time at which the Retry-After of a probe ends; or 0 */
 	struct lane *lane;    /* whose room it has; NULL: it has none yet */

@@ -4,7 +4,7 @@
  * The operation stays running, and keeps its lock, until a poll reports a final state. A failed
  * poll says nothing about the job and is repeated. At the deadline the operation becomes unknown;
  * from then on the job is only polled when a caller retries. A job is never sent again.
- * In version 2, a job needs an operator while its polls keep failing.
+ * A job needs an operator while its polls keep failing.
  */
 #include "gate/background/reconciler_internal.h"
 

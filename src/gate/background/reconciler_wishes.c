@@ -6,7 +6,7 @@
  * no room it waits there. Wishes come before what is merely due. What the store has handed out as
  * due is leased to us, and nobody else tries it meanwhile.
  *
- * In version 2, due operations wait there too while the lane is full, and accounts take turns.
+ * Due operations wait there too while the lane is full, and accounts take turns.
  */
 #include "gate/background/reconciler_internal.h"
 
@@ -39,7 +39,6 @@ static bool try_it(struct background *background, struct lane *lane, const struc
 	trial->id = *id;
 	trial->is_wished = wish && wish->kind != WISH_DUE;
 	trial->only_probes = wish && wish->kind == WISH_PROBE;
-	trial->is_edit = wish && wish->is_edit;
 	trial->lane = lane;
 	if (lane)
 		lane->trying++;
@@ -160,8 +159,7 @@ static void look(struct lane *lane)
 
 static bool takes_more(const struct lane *lane)
 {
-	return lane->trying < lane_asks_max(lane) ||
-	       (settings_is_version_2(lane->generation->settings) && lane->backlog < BACKLOG_MAX);
+	return lane->trying < lane_asks_max(lane) || lane->backlog < BACKLOG_MAX;
 }
 
 void reconciler_look(struct lane *lane)
@@ -197,23 +195,14 @@ void wish_wait_in(struct lane *lane, const struct store_operation *operation, st
 	}
 	*wish = wanted;
 	wish->id = operation->id;
-	if (settings_is_version_2(lane->generation->settings)) {
-		wish->account = fair_account(operation->account) | 1;
-		lane->backlog++;
-	} else {
-		pthread_mutex_lock(&lane->background->lock);
-		lane->background->wish_count++;
-		pthread_mutex_unlock(&lane->background->lock);
-	}
+	wish->account = fair_account(operation->account) | 1;
+	lane->backlog++;
 	list_append(place_of(lane, wish), &wish->link);
 }
 
 void wish_free(struct lane *lane, struct wish *wish)
 {
-	if (wish->account)
-		lane->backlog--;
-	else
-		background_forget_wish(lane->background);
+	lane->backlog--;
 	list_remove(&wish->link);
 	free(wish);
 }

@@ -20,9 +20,9 @@ static struct str suffix_of(struct str reason)
 	return is_wait && end.len == SUFFIX_LEN ? end : STR("");
 }
 
-int64_t retry_after_end_ms(const struct policy *policy, int seconds, int64_t now_ms)
+int64_t retry_after_end_ms(int seconds, int64_t now_ms)
 {
-	if (seconds <= 0 || !settings_is_version_2(policy->settings))
+	if (seconds <= 0)
 		return 0;
 	return now_ms + (int64_t)MIN(seconds, RETRY_AFTER_LIMIT_S) * 1000;
 }

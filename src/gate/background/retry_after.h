@@ -1,5 +1,5 @@
 /*
- * The upstream's Retry-After for an unknown version 2 write. It is the end of the operation's
+ * The upstream's Retry-After for an unknown write. It is the end of the operation's
  * reason, so operators see it, and it holds after a restart and on every gateway.
  */
 #ifndef GATE_RETRY_AFTER_H
@@ -14,8 +14,8 @@ struct retry_after {
 	bool is_of_probe; /* and not of the write or a resend */
 };
 
-/* When a Retry-After of `seconds` ends; 0 if it is not positive, and in version 1. */
-int64_t retry_after_end_ms(const struct policy *policy, int seconds, int64_t now_ms);
+/* When a Retry-After of `seconds` ends; 0 if it is not positive. */
+int64_t retry_after_end_ms(int seconds, int64_t now_ms);
 
 /* `reason` with this wait in place of any earlier one. */
 struct str retry_after_write(struct str reason, struct retry_after wait, struct arena *mem);

@@ -193,7 +193,7 @@ static enum problem identify(struct worker *worker, struct exchange *exchange,
 {
 	const struct settings *settings = exchange_generation(worker, exchange)->settings;
 
-	if (settings_is_version_2(settings) && adoption_is_local(exchange->adoption))
+	if (adoption_is_local(exchange->adoption))
 		return by_run(worker, exchange, out_caller, out_refusal);
 	switch (settings->accounts.from) {
 	case SETTINGS_ACCOUNTS_CREDENTIAL:
@@ -219,7 +219,7 @@ enum problem caller_identify(struct worker *worker, struct exchange *exchange,
 			      "This account has too many connections. Retry later, or raise "
 			      "limits.max_connections.",
 			      -1);
-	if (problem == PROBLEM_NONE && settings_is_version_2(settings) &&
+	if (problem == PROBLEM_NONE &&
 	    former_caller_add_account(settings, env_wall_ms(worker->gate->env), exchange,
 				      out_caller) != 0)
 		return refuse(out_refusal, PROBLEM_OVERLOADED, NULL, -1);

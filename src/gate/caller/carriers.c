@@ -143,8 +143,7 @@ static void add_headers(struct found *found, const struct settings *settings,
  * The parameter's name does not count. In the list of operations the first `token` is the
  * idempotency key, so a caller that writes with ?token= adds a second one there, or ?access_token=.
  */
-static int add_query(struct found *found, const struct settings *settings,
-		     struct exchange *exchange)
+static int add_query(struct found *found, struct exchange *exchange)
 {
 	bool expects_key = str_equal(exchange->request.parts.path, STR("/.counterfoil/operations"));
 	struct str rest = exchange->request.parts.query, name, value;
@@ -155,7 +154,7 @@ static int add_query(struct found *found, const struct settings *settings,
 		    text_unescape_all(pair.value, &exchange->mem, &value) != 0)
 			return FAIL_MEMORY;
 		if (expects_key &&
-		    str_equal(name, query_key_parameter(settings, exchange->request.parts.query)))
+		    str_equal(name, query_key_parameter(exchange->request.parts.query)))
 			expects_key = false;
 		else if (name_is_account_credential(name))
 			add(found, 'q', STR(""), value);
@@ -210,7 +209,7 @@ static int find_all(struct found *found, const struct settings *settings, struct
 		size_t before = found->count;
 
 		buf_init(&found->query, 2 * request->parts.query.len + 1);
-		r = add_query(found, settings, exchange);
+		r = add_query(found, exchange);
 		evidence->is_in_query = found->count > before || found->signatures;
 		if (found->signatures) /* signing again changes other parameters: a time, a nonce */
 			buf_clear(&found->query);
@@ -291,9 +290,7 @@ static bool status_may_renew(const struct settings *settings, const struct excha
 struct str carriers_renewal(const struct settings *settings,
 			    const struct settings_upstream *upstream, struct exchange *exchange)
 {
-	if ((settings->accounts.from == SETTINGS_ACCOUNTS_CREDENTIAL &&
-	     !settings_is_version_2(settings)) ||
-	    (!upstream && !status_may_renew(settings, exchange)))
+	if (!upstream && !status_may_renew(settings, exchange))
 		return STR("");
 	return carriers_of(settings, upstream, exchange);
 }
@@ -309,8 +306,8 @@ struct str carriers_of(const struct settings *settings, const struct settings_up
 	for (size_t i = 0; i < request->field_count; i++) {
 		const struct http_field *field = &request->fields[i];
 
-		if (!carrier_is_renewable(digest_format_of(settings), settings, field->name) ||
-		    own_credential_is_withheld(exchange->loop, settings, field) ||
+		if (!carrier_is_renewable(DIGESTS_VERSION_2, settings, field->name) ||
+		    caller_is_own_credential(settings, field) ||
 		    (upstream && credential_replaces(upstream, field->name)) ||
 		    http_is_hop_by_hop(request->fields, request->field_count, field->name) ||
 		    caller_is_false_header(settings, exchange, field->name))

@@ -128,7 +128,7 @@ static void write_credentials(struct credential_check *check, const struct excha
 	for (size_t i = 0; i < request->field_count; i++) {
 		const struct http_field *field = &request->fields[i];
 
-		if (own_credential_is_withheld(exchange->loop, settings, field) ||
+		if (caller_is_own_credential(settings, field) ||
 		    caller_is_false_header(settings, exchange, field->name))
 			continue;
 		if (str_equal_nocase(field->name, STR("Cookie")))

@@ -124,7 +124,7 @@ void headers_to_upstream(const struct exchange *exchange, const struct settings 
 		if ((is_changed && !is_kept_as_signed(request, upstream, field)) ||
 		    (!adoption_is_local(exchange->adoption) && is_forwarding(field->name)) ||
 		    is_unsigned_task_header(exchange, upstream, field->name) ||
-		    own_credential_is_withheld(exchange->loop, settings, field) ||
+		    caller_is_own_credential(settings, field) ||
 		    caller_is_false_header(settings, exchange, field->name) ||
 		    credential_replaces(upstream, field->name))
 			continue;

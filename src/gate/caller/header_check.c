@@ -212,7 +212,7 @@ int header_check_add_sender(const struct header_request *request,
 int header_check_make(const struct header_request *request, struct arena *mem,
 		      struct header_check *out_check)
 {
-	return header_check_make_in(digest_format_of(request->settings), request, mem, out_check);
+	return header_check_make_in(DIGESTS_VERSION_2, request, mem, out_check);
 }
 
 int header_check_make_in(enum digest_format format, const struct header_request *request,

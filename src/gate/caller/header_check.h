@@ -25,7 +25,7 @@ struct header_request {
 	unsigned flags;	     /* enum header_flag */
 	bool may_be_in_mesh; /* no sidecar stands between a run and its command */
 
-	/* of a write; only version 2 reads them */
+	/* of a write */
 	const struct action *action;
 	const struct request_sender *sender;
 	const struct settings_upstream *upstream; /* see struct sender_rules */
@@ -38,7 +38,7 @@ int header_check_make(const struct header_request *request, struct arena *mem,
 int header_check_make_in(enum digest_format format, const struct header_request *request,
 			 struct arena *mem, struct header_check *out_check);
 
-/* Adds the sections of version 2 to `check`, which may be zeroed. 0, FAIL_MEMORY. */
+/* Adds the sender's and the fields' sections to `check`, which may be zeroed. 0, FAIL_MEMORY. */
 int header_check_add_sender(const struct header_request *request,
 			    const uint8_t key[HEADER_DIGEST_KEY_SIZE], struct str fields,
 			    struct arena *mem, struct header_check *check);

@@ -1,9 +1,4 @@
-/*
- * Finds API keys and workload tokens in a request (see own_credential.h).
- *
- * Where keys are not the accounts, one may be meant for another gateway behind this one. So there
- * it is looked up, and not recognised by its form.
- */
+/* Finds API keys and workload tokens in a request (see own_credential.h). */
 #include "gate/caller/own_credential.h"
 
 #include "auth/jwt.h"
@@ -41,16 +36,13 @@ static bool has_workload_token(const struct settings *settings, struct str text)
 						   .audience_claim = jwt->audience_claim});
 }
 
-static bool contains(const struct gate *gate, const struct settings *settings, struct str text)
+static bool contains(const struct settings *settings, struct str text)
 {
-	return (settings_distrusts_clients(settings) ? key_is_in(text)
-						     : gate && has_valid_key(gate, text)) ||
-	       has_workload_token(settings, text);
+	return key_is_in(text) || has_workload_token(settings, text);
 }
 
 /* Servers decode leniently, so padding is optional and both alphabets count. */
-static bool is_in_basic(const struct gate *gate, const struct settings *settings,
-			struct str encoded)
+static bool is_in_basic(const struct settings *settings, struct str encoded)
 {
 	bool is_url_safe = str_contains(encoded, STR("-")) || str_contains(encoded, STR("_"));
 	char pair[BASIC_MAX];
@@ -62,36 +54,22 @@ static bool is_in_basic(const struct gate *gate, const struct settings *settings
 				  &len, &end,
 				  is_url_safe ? sodium_base64_VARIANT_URLSAFE_NO_PADDING
 					      : sodium_base64_VARIANT_ORIGINAL_NO_PADDING) == 0 &&
-		contains(gate, settings, str_of(pair, len));
+		contains(settings, str_of(pair, len));
 	explicit_bzero(pair, len);
 	return is_in;
 }
 
-static bool is_in_header(const struct gate *gate, const struct settings *settings,
-			 const struct http_field *field)
+bool caller_is_own_credential(const struct settings *settings, const struct http_field *field)
 {
 	bool is_bearer = str_equal_nocase(field->name, STR("Authorization")) &&
 			 str_starts_with_nocase(field->value, STR("Bearer "));
 
-	if ((settings->accounts.from == SETTINGS_ACCOUNTS_KEY || settings_is_version_2(settings)) &&
-	    (str_equal_nocase(field->name, STR("Counterfoil-Key")) ||
-	     (is_bearer && key_is_meant(str_trim(str_after(field->value, STR(" ")))))))
+	if (str_equal_nocase(field->name, STR("Counterfoil-Key")) ||
+	    (is_bearer && key_is_meant(str_trim(str_after(field->value, STR(" "))))))
 		return true;
-	return contains(gate, settings, field->value) ||
+	return contains(settings, field->value) ||
 	       (str_starts_with_nocase(field->value, STR("Basic")) &&
-		is_in_basic(gate, settings, str_from_index(field->value, strlen("Basic"))));
-}
-
-bool caller_is_own_credential(const struct settings *settings, const struct http_field *field)
-{
-	return is_in_header(NULL, settings, field);
-}
-
-bool own_credential_is_withheld(const struct loop *loop, const struct settings *settings,
-				const struct http_field *field)
-{
-	return is_in_header(loop ? list_entry(loop, struct station, loop)->gate : NULL, settings,
-			    field);
+		is_in_basic(settings, str_from_index(field->value, strlen("Basic"))));
 }
 
 const char *own_credential_check_url(const struct gate *gate, const struct settings *settings,

@@ -7,13 +7,6 @@
 
 #include "gate/caller/caller.h"
 
-/*
- * Like caller_is_own_credential(), and also true for a valid API key of this gateway under any
- * settings. `loop` is the worker's, or NULL for a request without a client.
- */
-bool own_credential_is_withheld(const struct loop *loop, const struct settings *settings,
-				const struct http_field *field);
-
 /* The detail of a 403 if the target contains one; or NULL. */
 const char *own_credential_check_url(const struct gate *gate, const struct settings *settings,
 				     struct str target);

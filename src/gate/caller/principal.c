@@ -251,5 +251,5 @@ int64_t principal_exchange_user(const struct settings *settings, const struct ex
 	if (settings->accounts.from == SETTINGS_ACCOUNTS_JWT &&
 	    !adoption_is_remote(exchange->adoption))
 		return 0;
-	return principal_request_user(digest_format_of(settings), settings, &exchange->request);
+	return principal_request_user(DIGESTS_VERSION_2, settings, &exchange->request);
 }

@@ -1,5 +1,5 @@
 /*
- * Digests and compares the sender of a version 2 write (see sender.h).
+ * Digests and compares the sender of a write (see sender.h).
  *
  * Facts that are no headers are stored like them, under the kind HEADER_FACT. A credential that
  * names a user has a second entry, which survives its renewal.

@@ -1,5 +1,5 @@
 /*
- * What a version 2 write stores of its headers and credentials, and how a later request compares
+ * What a write stores of its headers and credentials, and how a later request compares
  * with that. Roles are looked up in the comparison, so changed settings apply to stored writes.
  */
 #ifndef GATE_CALLER_SENDER_H
@@ -13,7 +13,7 @@
 struct attach_sources;
 
 /*
- * With its struct caller, all that version 2 knows of a write's sender and destination. Every
+ * With its struct caller, all that the gateway knows of a write's sender and destination. Every
  * entrance fills it, and no rule asks which one did.
  */
 struct request_sender {

@@ -2,7 +2,7 @@
  * Recognise headers that select a tenant or the upstream's operation.
  *
  * Their digest is stored beside the fingerprint, not in it, so that fingerprints stored by earlier
- * releases still match. It is also a part of a named write's business key, so a header taken for
+ * releases still match. It is also a part of a stored version 1 business key, so a header taken for
  * one by mistake can cause a second write. tokens.ignore_headers corrects that.
  */
 #include "gate/caller/tenant.h"
@@ -201,11 +201,11 @@ void tenant_identify_in(enum digest_format format, const struct settings *settin
 struct tenant_digests tenant_digests_of(const struct settings *settings,
 					const struct http_request *request)
 {
-	return tenant_digests_in(digest_format_of(settings), settings, request);
+	return tenant_digests_in(DIGESTS_VERSION_2, settings, request);
 }
 
 void tenant_identify(const struct settings *settings, const struct settings_upstream *upstream,
 		     const struct http_request *request, struct caller *caller)
 {
-	tenant_identify_in(digest_format_of(settings), settings, upstream, request, caller);
+	tenant_identify_in(DIGESTS_VERSION_2, settings, upstream, request, caller);
 }

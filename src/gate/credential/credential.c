@@ -37,8 +37,7 @@ int credentials_init(struct credential *credentials, const struct settings *sett
 
 		credential->upstream = upstream;
 		credential->secrets = secrets;
-		credential->is_guarded =
-			has_credential(upstream) && settings_distrusts_clients(settings);
+		credential->is_guarded = has_credential(upstream);
 		snprintf(credential->unset, sizeof(credential->unset),
 			 "the gateway has no credential for this upstream; set it with: "
 			 "counterfoil secret set %.*s",

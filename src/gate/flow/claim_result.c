@@ -25,8 +25,6 @@
 #include "gate/flow/keys/client_key.h"
 #include "gate/flow/preview.h"
 #include "gate/flow/recognise.h"
-#include "gate/flow/version_1/named.h"
-#include "gate/flow/version_1/task.h"
 #include "gate/profile_key.h"
 #include "gate/restore_hold.h"
 #include "store/logic/rules.h"
@@ -45,31 +43,16 @@ void request_take_operation(struct request *request)
 	request->result.expires_ms = operation->expires_ms;
 	request->result.changed_ms = operation->updated_ms;
 	request->result.has_operation = true;
-	/* Claims after a wait stay with this operation. Its business key may end before its job. */
-	if (request->input.repeat.task_use == TASK_MATCHES &&
-	    !(request->is_reuse && request->input.job.run))
-		request->input.repeat.task_use = TASK_ONLY_ADDS;
-	if (request->input.repeat.match && !request->is_reuse) {
-		request->input.repeat.match = MATCH_KEY;
-		request->token = operation->token;
-	}
 }
 
 /* It has ended. Who made it and waited for its end is told so as the first; others as a replay. */
 static void tell_end(struct request *request)
 {
-	const struct store_earlier *earlier = &request->command.claim.earlier;
-	bool is_retry = !request->is_reuse ||
-			(operation_id_equal(&earlier->lost, &request->command.operation.id) &&
-			 !earlier->is_awaited);
-
-	if (request->repeat.decision.reason == REASON_ONCE)
-		is_retry = !earlier->is_delivered && !earlier->is_awaited;
 	request->result.is_replay = !request->is_maker;
 	if (request->is_maker)
 		request->result.outcome = OUTCOME_CREATED;
 	else
-		request->result.outcome = is_retry ? OUTCOME_REPLAYED : OUTCOME_REUSED;
+		request->result.outcome = request->is_reuse ? OUTCOME_REUSED : OUTCOME_REPLAYED;
 }
 
 static enum step replay(struct request *request)
@@ -82,8 +65,7 @@ static enum step replay(struct request *request)
 	request->result.body = answer->body;
 	if (request->face->review && request->result.is_replay && !request->has_waited &&
 	    request->result.state != STATE_FAILED &&
-	    (request->rules.has_unique || request->policy.is_named ||
-	     policy_is_declared_write(&request->policy)))
+	    (request->rules.has_unique || policy_is_declared_write(&request->policy)))
 		return STEP_REVIEW;
 	return STEP_ANSWER;
 }
@@ -186,22 +168,8 @@ static bool may_be_resent_only_on_retry(const struct request *request)
 	const struct policy *policy = &request->policy;
 
 	return (policy_is_declared_write(policy) && policy_has_downstream_key(policy)) ||
-	       policy->downstream_key.is_retry_only || policy->may_be_edit ||
-	       profile_key_applies(policy) || (policy->action && policy->action->rejects_repeat);
-}
-
-/* The request becomes another attempt of the operation, with its own signature. */
-static enum step resend(struct request *request)
-{
-	const struct store_operation *operation = &request->command.operation;
-
-	request->token = operation->token;
-	request->account = operation->account;
-	request->fingerprint = operation->fingerprint;
-	request->headers.digests = operation->header_digests;
-	request->input.repeat.match = MATCH_KEY;
-	request->resends = true;
-	return STEP_CLAIM;
+	       policy->downstream_key.is_retry_only || profile_key_applies(policy) ||
+	       (policy->action && policy->action->rejects_repeat);
 }
 
 static int64_t upstream_wait_ms(const struct request *request)
@@ -217,7 +185,7 @@ static bool can_find_out(const struct request *request)
 	       request->command.operation.job.accepted_ms;
 }
 
-/* In version 2: waits for a probe or resend that is due in time, or else says how long to wait. */
+/* Waits for a probe or resend that is due in time, or else says how long to wait. */
 static enum step await_recovery(struct request *request, enum problem problem)
 {
 	const struct store_operation *write = &request->command.operation;
@@ -256,11 +224,8 @@ static enum step unknown(struct request *request)
 	int64_t asked_ms = is_declared ? upstream_wait_ms(request) : 0;
 
 	/* If the upstream's wait ends in time, the look below makes the write due at its end. */
-	if (asked_ms > 0 &&
-	    (request->has_same_token || asked_ms >= request->wait_until_ms - request->loop->now_ms))
+	if (asked_ms > 0 && asked_ms >= request->wait_until_ms - request->loop->now_ms)
 		return await_recovery(request, problem);
-	if (request->has_same_token && !request->command.claim.resends)
-		return resend(request);
 	/* It may have joined a background look, which does not resend such a write. */
 	if (request->has_looked && !request->has_looked_twice &&
 	    request->epoch == request->looked_epoch && may_be_resent_only_on_retry(request)) {
@@ -294,13 +259,9 @@ static enum step queued(struct request *request)
 		return step_queued_or_wait(request);
 	if (request->is_maker)
 		return request_report_unsent(request);
-	/* It was matched without its key, which the probe and the upstream must see again. */
-	if (!request->is_reuse && !request->command.claim.may_pick_up)
-		return STEP_CLAIM;
 	if (!request->is_reuse || !hash_equal(&operation->fingerprint, &request->fingerprint) ||
-	    (request->named && operation->tenant != request->input.caller.tenant) ||
 	    headers_differ(request, HEADERS_FOR_REPEAT, NULL))
-		return named_may_replace(request)
+		return record_is_dormant(operation)
 			       ? STEP_REPLACE
 			       : open_problem(request, OUTCOME_UNKNOWN, PROBLEM_OUTCOME_UNKNOWN);
 	if (is_probed_by_key(&request->policy))
@@ -372,16 +333,9 @@ static enum step met_operation(struct request *request)
 	const struct store_operation *operation = &request->command.operation;
 	struct header_difference difference;
 
-	if (!request->input.is_tool_call && step_repeat_is_due(request))
-		return STEP_REPEAT; /* other headers may make it another write */
-	if (operation->tenant && operation->tenant != request->input.caller.tenant &&
-	    !(request->is_reuse && request->named))
+	if (operation->tenant && operation->tenant != request->input.caller.tenant)
 		return other_tenant(request);
-	if (request->is_reuse)
-		step_repeat_allow_wait(request);
 	if (request->is_reuse || !headers_differ(request, HEADERS_FOR_RETRY, &difference)) {
-		if (step_repeat_is_due(request))
-			return STEP_REPEAT;
 		request_take_operation(request);
 		return judge(request);
 	}
@@ -401,19 +355,6 @@ static enum step start_anew(struct request *request)
 	return request->command.operation.state == STATE_QUEUED ? STEP_REPLACE : STEP_CLAIM;
 }
 
-/* A correction comes first, because it keeps the refused form of the request recognisable. */
-static enum step met_key(struct request *request)
-{
-	const struct operation_id newest = request->command.operation.id;
-
-	if (step_correct_review(request))
-		return STEP_RECLAIM;
-	if (operation_id_equal(&newest, &request->command.operation.id) &&
-	    client_key_retries_refusal(request))
-		return start_anew(request);
-	return met_operation(request);
-}
-
 /*
  * The dispatcher's write got 401, and this retry of it has a credential that is another account.
  * It cannot inherit the approval, so it replaces the write.
@@ -428,8 +369,6 @@ static bool renews_credential(const struct request *request)
 	       !request->policy.transport &&
 	       request->policy.settings->accounts.from == SETTINGS_ACCOUNTS_CREDENTIAL &&
 	       !str_equal(queued->account, request->account) &&
-	       request->command.claim.relation != NAMED_OTHER_USER &&
-	       request->command.claim.earlier.task.obstacle != TASK_DIFFERS &&
 	       !policy_upstream(&request->policy)->credential.secret.len;
 }
 
@@ -459,55 +398,16 @@ static enum step uncertain(struct request *request)
 			       "out, retry it unchanged.");
 }
 
-/* The store ignores those of the matches that are not identical, and all after the first that is.
- */
-static void link_duplicate(const struct request *request)
-{
-	const struct request_repeat *repeat = &request->repeat;
-	const struct store_digests *digests = request->input.repeat.digests;
-	bool is_other_client = repeat->facts.is_elsewhere || repeat->facts.is_other_server ||
-			       (repeat->facts.is_other_caller && digests && !digests->is_one_user);
-	const struct operation_id none = {0},
-				  matches[] = {
-					  request->command.claim.earlier.passed,
-					  request->input.repeat.named,
-					  is_other_client ? none : repeat->again_of,
-					  repeat->facts.had_no_effect && !is_other_client
-						  ? repeat->earlier
-						  : none,
-				  };
-
-	for (size_t i = 0; i < sizeof(matches) / sizeof(matches[0]); i++) {
-		if (!operation_id_equal(&matches[i], &none))
-			store_link(request->worker->gate->store, &request->result.id, &matches[i],
-				   false);
-	}
-}
-
 /* It is ours: to send now, or made for the dispatcher to send, or for people to agree to first. */
 static enum step claimed(struct request *request)
 {
 	request_take_operation(request);
-	request->result.replayed_run = STR("");
 	if (request->declared)
 		request->token = request->command.operation.token;
-	if (request->command.claim.permitted)
-		request->repeat.again = AGAIN_CONFIRMED;
-	else if (request->command.claim.earlier.again)
-		request->repeat.again = request->command.claim.earlier.again;
-	else if (request->command.claim.earlier.is_late && !request->repeat.again)
-		request->repeat.again = AGAIN_LATE;
-	if ((request->input.repeat.match || request->input.run.len) &&
-	    request->input.repeat_kind != REPEAT_IDEMPOTENT)
-		link_duplicate(request);
-	if (request->repeat.of_key.withheld && !request->repeat.observed.withheld) {
-		request->repeat.observed = request->repeat.of_key;
-		request->repeat.observed_id = request->command.claim.one_user.other;
-	}
 	request->attempt_number = request->command.attempt_number;
 	request->did_pick_up = request->command.claim.did_pick_up;
-	request->follows_absence |= request->did_pick_up && !request->resends &&
-				    request->command.operation.was_uncertain;
+	request->follows_absence |=
+		request->did_pick_up && request->command.operation.was_uncertain;
 	if (request->did_pick_up && profile_key_applies(&request->policy))
 		downstream_key_put_at(&request->policy.downstream_key,
 				      request->command.claim.request.key_place);
@@ -545,12 +445,11 @@ static enum step business_key_taken(struct request *request)
 	const struct store_operation *holder = &request->command.operation;
 	struct header_difference difference;
 
-	request->is_reuse = named_may_replace(request);
+	request->is_reuse = record_is_dormant(holder);
 	if (request->is_reuse)
 		return STEP_REPLACE;
 	blocked(request, OUTCOME_REFUSED, PROBLEM_BUSINESS_KEY_TAKEN);
-	request->result.problem.detail = named_explain_refusal(request);
-	if (request->result.problem.detail || !str_equal(holder->account, request->account))
+	if (!str_equal(holder->account, request->account))
 		return STEP_ANSWER;
 	if (holder->tenant && holder->tenant != request->input.caller.tenant)
 		return STEP_ANSWER; /* no setting lifts this */
@@ -562,22 +461,6 @@ static enum step business_key_taken(struct request *request)
 					       request->mem)
 			: "An anonymous request with other content has this business key. Only the "
 			  "same request receives its response. This request was not sent.";
-	return STEP_ANSWER;
-}
-
-/* The operation may be another credential's, so only its ID is shown. */
-static enum step forbidden(struct request *request)
-{
-	char id[OPERATION_ID_TEXT + 1];
-
-	operation_id_write(&request->command.operation.id, id);
-	snprintf(
-		request->detail, sizeof(request->detail),
-		"This request was not sent, because its task's write was resolved with --no-retry. "
-		"An operator can allow it again: counterfoil op repeat %s --free-key",
-		id);
-	blocked(request, OUTCOME_REFUSED, PROBLEM_WRITE_BLOCKED);
-	request->result.problem.detail = request->detail;
 	return STEP_ANSWER;
 }
 
@@ -631,22 +514,12 @@ static enum step not_claimed(struct request *request)
 		if (request->generation->settings->undeclared == SETTINGS_UNDECLARED_DENY)
 			return request_problem(request, PROBLEM_UNDECLARED, NULL);
 		return request_problem(request, PROBLEM_REQUEST_MALFORMED, POLICY_PATH_DETAIL);
-	case STORE_ABSENT:
-		request->result.outcome = OUTCOME_REFUSED;
-		return request_problem(request, PROBLEM_REQUEST_MALFORMED,
-				       "This account has no operation with that id.");
 	case STORE_LEGACY:
 		if (claim_adopt_legacy(request))
 			return STEP_CLAIM;
 		return blocked(request, OUTCOME_CONFLICT, PROBLEM_CREDENTIAL_CHANGED);
 	case STORE_CREDENTIAL_CHANGED:
 		return blocked(request, OUTCOME_CONFLICT, PROBLEM_CREDENTIAL_CHANGED);
-	case STORE_TASK_TAKEN:
-		blocked(request, OUTCOME_CONFLICT, PROBLEM_CREDENTIAL_CHANGED);
-		request->result.problem.detail = TASK_TAKEN_DETAIL;
-		return STEP_ANSWER;
-	case STORE_FORBIDDEN:
-		return forbidden(request);
 	case STORE_FOREIGN:
 		return business_key_taken(request);
 	case STORE_SERVER_UNCLEAR:
@@ -677,16 +550,15 @@ static enum step not_claimed(struct request *request)
 	}
 }
 
-/* The repeat rule may still run the write, and one that was never sent keeps no business key. */
+/* A write that was never sent keeps no business key. */
 static enum step met_other_task(struct request *request)
 {
 	switch (request->command.result) {
 	case STORE_EXISTS:
-		return request->command.claim.earlier.found_by ? STEP_REPEAT
-							       : request_refuse_other_task(request);
+		return request_refuse_other_task(request);
 	case STORE_REUSED:
 	case STORE_FOREIGN:
-		request->is_reuse = named_may_replace(request);
+		request->is_reuse = record_is_dormant(&request->command.operation);
 		return request->is_reuse ? STEP_REPLACE : request_refuse_other_task(request);
 	case STORE_LOCKED:
 		return blocked(request, OUTCOME_LOCKED, PROBLEM_LOCK_HELD);
@@ -704,7 +576,7 @@ static enum step met_business_key(struct request *request)
 	return declared_decide(request, &step) ? judge(request) : step;
 }
 
-/* How the request's sender relates to that of its idempotency key's version 2 write. */
+/* How the request's sender relates to that of its idempotency key's write. */
 static struct sender_comparison compare_senders(const struct request *request)
 {
 	const struct sender_rules rules = {request->policy.settings, request->policy.action};
@@ -727,13 +599,6 @@ static enum step met_other_sender(struct request *request, const struct sender_c
 	if ((record_is_unsent(operation) || is_replaced) && !request->is_maker &&
 	    hash_equal(&operation->fingerprint, &request->fingerprint))
 		return start_anew(request);
-	/* Version 1 makes no digests of the sender, so this may well be the same one. */
-	if (!settings_is_version_2(request->policy.settings))
-		return request_problem(
-			request, PROBLEM_STORE_UNAVAILABLE,
-			"This request was not sent, because its idempotency key was stored under a "
-			"version 2 file. Retry it. If that does not help, reload this gateway or "
-			"restart this command with that file.");
 	request->decided = (struct declared_result){CONTRACT_OTHER_CALLER, operation->id,
 						    operation->created_ms};
 	return declared_refuse_caller(request, sender);
@@ -755,7 +620,6 @@ enum step step_claim_finish(struct request *request)
 	if (request->declared && request->command.result == STORE_EXISTS)
 		return met_business_key(request);
 	request->is_reuse = request->command.result == STORE_REUSED;
-	request->resends &= request->command.result <= 0;
 	if (request->command.result > 0 && request->command.caller.met_other_task)
 		return met_other_task(request);
 	sender = compare_senders(request);
@@ -770,10 +634,6 @@ enum step step_claim_finish(struct request *request)
 	case STORE_EXISTS:
 		if (request->command.makes_due)
 			background_poke(request->worker->gate);
-		if (!request->repeat.own.token.len)
-			request->has_same_token = client_key_has_same_token(request);
-		if (step_repeat_is_due_for_task(request))
-			return step_check_is_due(request) ? STEP_CHECK : STEP_REPEAT;
 		if (inbox_adopt_fingerprint(request) || recognise_adopt_fingerprint(request))
 			return STEP_CLAIM;
 		if (step_check_is_due(request))
@@ -781,9 +641,7 @@ enum step step_claim_finish(struct request *request)
 		if (client_key_starts_anew(request))
 			return start_anew(request);
 		request_preview_retry(request);
-		return met_key(request);
-	case STORE_MORE:
-		return STEP_CLAIM;
+		return step_correct_review(request) ? STEP_RECLAIM : met_operation(request);
 	case STORE_EXPIRED:
 		request->result.outcome = OUTCOME_EXPIRED;
 		return request_problem(request, PROBLEM_KEY_EXPIRED, NULL);

@@ -22,7 +22,7 @@ bool concealment_is_due(const struct settings *settings, struct vault *vault,
 	if (header_digests_are_private(write->header_digests, asker))
 		return true;
 	if (!(header_digests_flags(write->header_digests) & HEADERS_SCREENED) &&
-	    settings_is_version_2(settings) && may_have_secret(vault, &rules, write, mem))
+	    may_have_secret(vault, &rules, write, mem))
 		return true;
 	return sender_compare(&rules, stored.sender, header_digests_split(asker->digests).sender)
 		.may_be_other;
@@ -36,7 +36,7 @@ static bool has_client_key(const struct store_operation *write)
 bool concealment_is_replayable(const struct settings *settings, const struct store_operation *write,
 			       const struct store_rule_view *view, int64_t now_ms)
 {
-	if (!write->has_declared_key && !has_client_key(write) && settings_is_version_2(settings))
+	if (!write->has_declared_key && !has_client_key(write))
 		return false; /* it was only recorded */
 	if (!operation_is_terminal(write->state))
 		return true;

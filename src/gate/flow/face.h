@@ -10,15 +10,12 @@
 #define GATE_FACE_H
 
 #include "core/rules/named_key.h"
-#include "core/task.h"
 #include "gate/caller/credential_check.h"
 #include "gate/caller/sender.h"
 #include "gate/problem.h"
-#include "store/logic/version_1/rule.h"
 #include "store/named.h"
 
 struct intercepted;
-struct keyless;
 struct request;
 
 /* Strings must live until `release`. */
@@ -42,34 +39,19 @@ struct request_input {
 	int64_t began_us;      /* monotonic */
 	uint64_t connection;   /* see call.client_connection */
 
-	struct store_repeat repeat; /* may replace `token` with that of an earlier operation */
-	enum repeat_kind repeat_kind;
-	int rejection_status; /* a stored status that proves that the write did not execute; or 0 */
-	bool observes_repeats;	 /* run the write even if it would be replayed or held */
-	bool is_scope_renewable; /* repeat.scope changes when its client refreshes a token */
 	bool has_fallback_token; /* `token` applies if the body should carry a key and has none */
-	bool cannot_poll;	 /* its client has no key or tool with which to ask for a result */
-	struct keyless *keyless; /* the HTTP face's; NULL if the gateway generates no key */
 	struct intercepted *intercepted; /* the HTTP face's; NULL outside a run */
-	int64_t route;	/* in a run, from the first claim on: see recent_writes.lost */
-	int64_t intake; /* see store_command */
-	struct operation_id missed_refusal; /* of this request, which no client of its run got */
-	bool has_client_token;		    /* see sigv4_has_client_token() */
-	struct task_run tasks[TASK_KINDS];  /* set before the first claim */
-	struct task_run job;  /* that its headers name; also in `tasks` if that may remember it */
-	int64_t confirmed_ms; /* Unix time: it is confirmed as a repeat of older writes; or 0 */
+	int64_t intake;			 /* see store_command */
 
-	/* With policy_has_named_key(); see gate/flow/version_1/named.h. */
+	/* What a tool call's stored version 1 keys were made of; see flow/stored_v1/lookups.c. */
 	struct {
 		struct named_target target; /* for HTTP, only its account and tenant */
 		uint64_t guessed_tenant;    /* see tenant_digests.guessed */
 		uint64_t ignored_tenant;    /* see tenant_digests.ignored */
-		uint64_t moved_tenant;	    /* added, it gives the tenant before moved_from; or 0 */
 		struct str former_server;   /* whose keys also hold; or empty */
 		int64_t credential,
 			user;	  /* see named_caller; a credential of 0 means the account */
 		bool is_attached; /* otherwise target.account is ignored */
-		struct hash unscoped_key; /* the flow's, in a job: its key without the account */
 	} named;
 
 	/* the write, as it is fingerprinted and sent upstream */
@@ -94,7 +76,6 @@ struct request_result {
 	struct str first_headers; /* lines that are never replayed */
 	struct str body;
 	bool is_replay;
-	struct str replayed_run; /* the other run of its task that made the operation; or empty */
 	bool is_report; /* the body is the open operation as JSON; poll after problem.after_s */
 };
 
@@ -116,10 +97,8 @@ struct face {
 	void (*write_lines)(const struct request *request, struct buf *out);
 	/* Starts `check` with the caller's credential. Used only with auth.check. */
 	void (*check)(const struct request *request, struct credential_check *check);
-	/* Optional. May add to command.claim.repeat, just before the claim. 0, FAIL_MEMORY. */
+	/* Optional. May change the claim's operation, just before the claim. 0, FAIL_MEMORY. */
 	int (*before_claim)(struct request *request);
-	/* Optional. Adds the facts that only the face knows of command.operation. */
-	void (*repeat_facts)(const struct request *request, struct repeat_facts *it);
 	/* Optional. The request now waits for an open operation. */
 	void (*on_wait)(struct request *request);
 	/* Optional. Has the client cancelled, or closed its side? It may still read a response. */

@@ -41,12 +41,10 @@ static const struct flow_step flow[STEP_COUNT] = {
 	[STEP_RECOGNISE] = WAITS(recognise,   TO(CLAIM) | TO(ANSWER)),
 	[STEP_CLAIM]     = WAITS(claim,       TO(LOOKUP) | TO(SEND) | TO(WAIT) | TO(FIND_OUT) |
 					      TO(REPLACE) | TO(QUEUED) | TO(CHECK) | TO(APPROVE) |
-					      TO(REPEAT) | TO(RECLAIM) | TO(SCAN) | TO(CLAIM) |
+					      TO(RECLAIM) | TO(CLAIM) |
 					      TO(ADMIT) | TO(REVIEW) | TO(PAUSE) | TO(ANSWER)),
 	[STEP_ADMIT]     = WAITS(admit,       TO(CLAIM) | TO(ANSWER)),
-	[STEP_SCAN]      = WAITS(scan,        TO(CLAIM) | TO(ANSWER)),
 	[STEP_RECLAIM]   = WAITS(reclaim,     TO(CLAIM)),
-	[STEP_REPEAT]    = WAITS(repeat,      TO(CLAIM) | TO(ANSWER)),
 	[STEP_WAIT]      = WAITS(wait,        TO(CLAIM) | TO(ANSWER)),
 	[STEP_FIND_OUT]  = WAITS(find_out,    TO(CLAIM)),
 	[STEP_REPLACE]   = WAITS(replace,     TO(CLAIM) | TO(ADMIT) | TO(ANSWER)),

@@ -11,12 +11,10 @@
  * lookup is for actions that have one; queued for what the dispatcher sends; check, where a record
  * is met and auth.check is in force, asks about the caller's credential and claims again; approve
  * for what people have to agree to, which is the dispatcher's once they have. stream takes the
- * place of pipe for server-sent events. repeat follows a claim without a key that has matched an
- * earlier operation. reclaim leaves the waiter list and claims again. recover lets a version 2
- * sender wait for one probe after settle. scan comes before the first claim of a task that has a
- * secret. admit follows a claim that met a pause. review lets a run's report read the store
- * before a replay. deliver may come before answer and finish, to store whether a client gets the
- * result of a write that is unique per content.
+ * place of pipe for server-sent events. reclaim leaves the waiter list and claims again. recover
+ * lets the sender wait for one probe after settle. admit follows a claim that met a pause. review
+ * lets a run's report read the store before a replay. deliver may come before answer and finish, to
+ * store whether a client gets the result of a write that is unique per content.
  *
  * A step does its part and says where to go; one that has to wait says so, and whoever wakes
  * it calls flow_wake() and does nothing else. The machine refuses a move that the table does
@@ -35,9 +33,7 @@ enum step {
 	STEP_RECOGNISE,
 	STEP_CLAIM,
 	STEP_ADMIT,
-	STEP_REPEAT,
 	STEP_RECLAIM,
-	STEP_SCAN,
 	STEP_WAIT,
 	STEP_FIND_OUT,
 	STEP_REPLACE,
@@ -77,12 +73,8 @@ enum step step_claim_finish(struct request *request);
 enum step step_admit_start(struct request *request);
 enum step step_admit_finish(struct request *request);
 int step_admit_add_to_claim(struct request *request); /* 0, FAIL_MEMORY */
-enum step step_repeat_start(struct request *request);
-enum step step_repeat_finish(struct request *request);
 enum step step_reclaim_start(struct request *request);
 enum step step_reclaim_finish(struct request *request);
-enum step step_scan_start(struct request *request);
-enum step step_scan_finish(struct request *request);
 enum step step_wait_start(struct request *request);
 enum step step_wait_finish(struct request *request);
 enum step step_find_out_start(struct request *request);
@@ -119,30 +111,6 @@ enum step step_finish_finish(struct request *request);
 
 /* Should a probe look for the write that this request has just left unknown? */
 bool step_recover_is_due(const struct request *request);
-
-/* Has the claim met an operation that the request may or may not be a retry of? */
-bool step_repeat_is_due(const struct request *request);
-/* The name of the rule that decided the request. */
-const char *step_repeat_reason(const struct request *request);
-bool step_repeat_is_due_for_task(const struct request *request);
-
-/* Fills request->repeat.facts from the operation that the claim has met. No I/O. */
-void step_repeat_read_facts(struct request *request);
-bool step_repeat_is_overdue(const struct request *request);
-/* Keeps the claim from sending an unsent write that a retry with a new token has replaced. */
-void step_repeat_guard_resume(struct request *request);
-
-/* Lets an HTTP request without a key wait for command.operation, if that is running. */
-void step_repeat_allow_wait(struct request *request);
-
-/*
- * For a request without a key whose result is possible-repeat or outcome-unknown: the Unix time at
- * which the repeat window ends. 0: the block lasts until the operation has ended or is resolved.
- */
-int64_t step_repeat_until_ms(const struct request *request);
-
-/* Gives a MATCH_AGAIN request its idempotency key, and claims again. */
-enum step step_repeat_set_key(struct request *request);
 
 /*
  * Compares the request with the refusals of its key. True: go to STEP_RECLAIM. Otherwise the

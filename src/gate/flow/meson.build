@@ -40,13 +40,4 @@ sources += files(
   'step_75_recover.c',
   'step_80_answer.c',
   'step_90_finish.c',
-  'stored_v1/lookups.c',
-  'version_1/delivery.c',
-  'version_1/key_history.c',
-  'version_1/named.c',
-  'version_1/repeat_facts.c',
-  'version_1/step_42_repeat.c',
-  'version_1/step_44_scan.c',
-  'version_1/task.c',
-  'version_1/task_response.c',
-  'version_1/task_scan.c')
+  'stored_v1/lookups.c')

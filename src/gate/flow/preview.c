@@ -53,33 +53,3 @@ void request_preview_retry(struct request *request)
 	if (preview.len)
 		store_preview(request->worker->gate->store, &claim->operation.id, preview);
 }
-
-/* The ID makes a run's retries of one request replace each other. */
-void request_preview_held(struct request *request, const struct operation_id *holder)
-{
-	struct str fingerprint = str_of((const char *)request->fingerprint.bytes, HASH_SIZE);
-	int64_t digest = hash_to_int(fingerprint) ^ hash_to_int(request->input.run);
-	struct str preview = take(request, "request");
-	char id[2 * sizeof(digest)];
-	struct json_writer json;
-	struct buf line;
-
-	if (!preview.len)
-		return;
-	hex_write((const uint8_t *)&digest, sizeof(digest), id);
-	buf_init(&line, PREVIEW_MAX);
-	json_writer_init(&json, &line);
-	json_open_object(&json);
-	json_pair(&json, "id", str_of(id, sizeof(id)));
-	json_put_time(&json, "at", request->noted.at_ms);
-	json_pair(&json, "account", request->input.caller.account);
-	json_put_text(&json, "run", request->input.run);
-	json_name(&json, "differs");
-	json_boolean(&json, request->repeat.facts.task.obstacle == TASK_DIFFERS);
-	json_name(&json, "request");
-	json_raw(&json, preview);
-	json_close_object(&json);
-	if (!line.is_spoiled)
-		store_held_preview(request->worker->gate->store, holder, buf_str(&line));
-	buf_fini(&line);
-}

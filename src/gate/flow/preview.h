@@ -1,10 +1,9 @@
-/* Takes the request preview of an unknown or held write. Successful writes never come here. */
+/* Takes the request preview of an unknown write. Successful writes never come here. */
 #ifndef GATE_FLOW_PREVIEW_H
 #define GATE_FLOW_PREVIEW_H
 
 #include "base/str.h"
 
-struct operation_id;
 struct request;
 
 /* For the settlement of a write whose outcome is unknown; in request->mem. Empty: none is taken. */
@@ -12,8 +11,5 @@ struct str request_preview(struct request *request);
 
 /* Stores a preview if the claim found this very request unknown without one, as after a crash. */
 void request_preview_retry(struct request *request);
-
-/* Stores the preview of a request that the repeat rule held, with the earlier operation. */
-void request_preview_held(struct request *request, const struct operation_id *holder);
 
 #endif

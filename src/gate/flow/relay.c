@@ -97,7 +97,7 @@ static bool is_relayed(const struct request *request, int status)
 		/* Any other 4xx answered a resend, and would read as "the write did not happen".
 		 * A retry that is passed on gets what it would have got from the API. */
 		return request->input.is_transparent &&
-		       (status >= 500 || request->resends || client_key_was_passed_on(request) ||
+		       (status >= 500 || client_key_was_passed_on(request) ||
 			outcome_is_inconclusive(status) || invites_retry(request) ||
 			status_class_has(request->policy.statuses->unknown, status));
 	default:

@@ -16,36 +16,6 @@
 #include "gate/upstream/forward.h"
 #include "http/stream.h"
 
-/* What a request gives up while it passes for a retry of an earlier operation. */
-struct request_identity {
-	struct str token; /* empty: it has given up nothing */
-	struct str account;
-	struct hash fingerprint;
-	int64_t tenant, wait_until_ms;
-	struct str header_digests;
-	enum store_match match;
-};
-
-struct request_repeat {
-	struct repeat_decision decision; /* the latest */
-	struct repeat_facts facts;	 /* that led to it */
-	struct repeat_facts match;	 /* those that stay as they were when it was matched */
-	unsigned progress;		 /* of the operation when it was last judged */
-	bool is_confirmed;	      /* an earlier copy of this confirmation made the operation */
-	bool has_key;		      /* step_repeat_set_key() has run */
-	struct operation_id earlier;  /* the latest match */
-	struct operation_id parallel; /* the latest that was open and awaited */
-	int64_t paused_ms;	      /* waiting for news of its client */
-	struct request_identity own;
-	struct store_task_match task;	   /* with facts.task.matches */
-	enum repeat_again again;	   /* the closest match that it has passed */
-	struct operation_id again_of;	   /* that operation; zero if the store passed it */
-	struct operation_id other_account; /* a match that differed only in its credential */
-	struct repeat_decision of_key;	   /* see store_one_user */
-	struct repeat_decision observed;   /* the first whose verdict was withheld */
-	struct operation_id observed_id;
-};
-
 struct request_correction {
 	struct operation_id of; /* the refused operation whose key it claims */
 	struct str note;	/* for the history; empty: it is no correction */
@@ -89,9 +59,7 @@ struct request {
 	bool is_body_opaque;		     /* compared by its bytes: it could not be parsed */
 	struct rule_facts rules;	     /* what the rules of its action say of it */
 	struct declared_write *declared;     /* with policy_has_business_key(); or NULL */
-	struct store_named *named;	     /* see named.h; or NULL */
-	struct key_terms *key_terms;	     /* with `named`: see search_terms.h */
-	struct str rpc_id; /* with `named`: of a JSON-RPC call, as JSON; or empty */
+	struct str rpc_id; /* with `declared`: of a JSON-RPC call, as JSON; or empty */
 
 	/* step_40_claim */
 	struct store_command command;
@@ -110,8 +78,6 @@ struct request {
 	bool did_pick_up;	      /* the claim: an earlier request made it */
 	struct operation_id replaces; /* see client_key_starts_anew(); zero: none */
 	bool follows_absence;	      /* it takes the place of a write that a probe did not find */
-	bool has_same_token;	      /* see client_key_has_same_token() */
-	bool resends;		      /* it claims, or has claimed, that unknown operation */
 
 	/* step_41_admit */
 	struct pause_ticket *ticket; /* from the first claim on */
@@ -120,14 +86,8 @@ struct request {
 	const char *hold_detail;     /* why it may start no write; or NULL */
 	bool left_while_waiting;     /* its client, during the wait for an earlier attempt */
 
-	/* step_42_repeat */
-	struct request_repeat repeat;
-
 	/* step_43_correct */
 	struct request_correction correction;
-
-	/* step_44_scan */
-	struct task_scan *scan; /* or NULL */
 
 	/* step_45_wait */
 	struct waiter waiter;
@@ -190,7 +150,7 @@ struct request {
 
 	/* step_80_answer */
 	struct review *review;	 /* see face.review; or NULL */
-	bool recovers_itself;	 /* its version 2 write is unknown, but needs no operator */
+	bool recovers_itself;	 /* its declared write is unknown, but needs no operator */
 	struct str probe_doubt;	 /* why its probe was inconclusive after `settle`; or empty */
 	char detail[256];	 /* for the problem */
 	bool relays_own_attempt; /* the response is the error that `forward` received */
@@ -273,13 +233,6 @@ enum step request_problem(struct request *request, enum problem problem, const c
  */
 int request_unscoped_fingerprint(struct request *request, struct str query, struct hash *out);
 
-/*
- * Whether a tool call has the operation's fingerprint under that operation's action name, or lack
- * of one. Parses the body again. False too if that action's fields changed the arguments.
- */
-bool request_matches_without_rules(const struct request *request,
-				   const struct store_operation *operation);
-
 /* What header_check_make() needs of it. */
 struct header_request request_header_subject(const struct request *request);
 
@@ -288,7 +241,7 @@ struct header_request request_header_subject(const struct request *request);
 int request_read_fields(const struct request *request, struct arena *mem, struct payload *payload,
 			struct field_source *out_source);
 
-/* Adds the secrets of a version 2 write's query and body to its `subject`. 0, FAIL_MEMORY. */
+/* Adds the secrets of a write's query and body to its `subject`. 0, FAIL_MEMORY. */
 int request_add_secrets(const struct request *request, const struct field_source *source,
 			struct header_request *subject);
 
@@ -303,12 +256,6 @@ int claim_add_caller(struct request *request, struct store_command *command);
 
 /* Version 1 kept locks and budgets in the credential's account, and they outlast its writes. */
 int claim_add_rules_of_credential(struct request *request, struct store_command *command);
-
-/*
- * For each claim of a --once write: makes the `content` of the first its business key, unless its
- * action gives it one.
- */
-void claim_add_once(struct request *request, const struct hash *content);
 
 /*
  * After STORE_LEGACY: continue in the anonymous account, where the key was stored before the

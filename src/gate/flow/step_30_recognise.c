@@ -14,7 +14,6 @@
 #include "core/token.h"
 #include "gate/flow/declared/declared.h"
 #include "gate/flow/inbox.h"
-#include "gate/flow/version_1/named.h"
 #include "gate/profile_key.h"
 
 #include <stdio.h>
@@ -193,9 +192,7 @@ static bool may_have_path_of(const struct request *request, const struct store_o
 	bool is_of_version_1 = !(header_digests_flags(write->header_digests) & HEADERS_SECTIONS);
 	struct str path = request->input.parts.path, base;
 
-	if (!settings_is_version_2(policy->settings) ||
-	    (is_of_version_1 && request->declared &&
-	     !str_equal(write->token, request->input.token)))
+	if (is_of_version_1 && request->declared && !str_equal(write->token, request->input.token))
 		return true;
 	if (policy->transport)
 		return is_of_version_1 &&
@@ -226,24 +223,6 @@ bool recognise_has_content_of(struct request *request, const struct store_operat
 	if (!operation->action.len)
 		facts.method =
 			undeclared_subject(request, upstream_plain_name(operation->upstream));
-	return fingerprint_digest(&facts, request->mem->ceiling, &fingerprint) == 0 &&
-	       hash_equal(&fingerprint, &operation->fingerprint);
-}
-
-bool request_matches_without_rules(const struct request *request,
-				   const struct store_operation *operation)
-{
-	const struct request_input *input = &request->input;
-	const struct fingerprint_request facts = {
-		.account = request->account,
-		.method = operation->action.len ? operation->action : input->method,
-		.path = input->parts.path,
-		.content_type = request_header(request, STR("Content-Type")),
-		.body = input->body,
-		.max_body = request->policy.max_body,
-	};
-	struct hash fingerprint;
-
 	return fingerprint_digest(&facts, request->mem->ceiling, &fingerprint) == 0 &&
 	       hash_equal(&fingerprint, &operation->fingerprint);
 }
@@ -354,8 +333,7 @@ static bool read_key_value(struct request *request, const struct json_value *val
 	const struct action *action = request->policy.action;
 	struct str key = value->type == JSON_STRING ? value->string : STR("");
 
-	if (!action->is_token_scoped && key.len &&
-	    settings_is_version_2(request->policy.settings)) {
+	if (!action->is_token_scoped && key.len) {
 		key = token_of_text(key, request->mem);
 		request->token = token_is_fine(key) ? key : STR("");
 		return request->token.len > 0;
@@ -507,9 +485,7 @@ enum step step_recognise_finish(struct request *request)
 	}
 	if (step == STEP_CLAIM && policy_has_business_key(&request->policy))
 		return declared_read(request);
-	return step == STEP_CLAIM && policy_has_named_key(&request->policy)
-		       ? named_read_keys(request)
-		       : step;
+	return step;
 }
 
 struct store_operation request_subject(const struct request *request)

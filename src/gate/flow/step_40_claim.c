@@ -19,9 +19,6 @@
 #include "gate/flow/inbox.h"
 #include "gate/flow/keys/claim_server.h"
 #include "gate/flow/keys/client_key.h"
-#include "gate/flow/version_1/key_history.h"
-#include "gate/flow/version_1/task.h"
-#include "gate/flow/version_1/task_scan.h"
 #include "gate/upstream/ask_command.h"
 #include "gate/upstream/key_values.h"
 #include "gate/upstream/marking.h"
@@ -66,7 +63,7 @@ static int keep_request(struct request *request, struct store_command *command)
 	const struct buf *lines;
 	int r = 0;
 
-	/* A version 2 write may get its probe later. */
+	/* A declared write may get its probe later. */
 	if (!policy_keeps_request(policy) && !policy_is_declared_write(policy) &&
 	    !command->approval.needed)
 		return 0;
@@ -195,9 +192,8 @@ static int add_rules(struct request *request, struct store_command *command)
 	const struct action *action = request->policy.action;
 	int r = pin_recovery(request, command);
 
-	if (action || request->named)
+	if (action)
 		command->claim.rules = request->rules;
-	command->claim.named = request->named;
 	if (r != 0 || !action)
 		return r != 0 ? r : keep_request(request, command);
 	command->claim.needs_key = policy_is_redirected(&request->policy, request->reading->path);
@@ -226,7 +222,6 @@ static struct store_operation operation_of(const struct request *request)
 
 	operation.upstream = policy_stored_upstream(&request->policy, request->mem);
 	operation.retry_of = request->input.retry_of;
-	operation.origin.flags |= client_key_is_reusable(request) ? ORIGIN_REUSABLE_KEY : 0;
 	return operation;
 }
 
@@ -244,33 +239,6 @@ struct store_attempt request_attempt(const struct request *request)
 		.client = request->input.client,
 		.delivered = -1,
 	};
-}
-
-/* What an unknown outcome of this write will block, by repeat_decide(). */
-static struct store_blocking blocking_for(const struct request_input *input)
-{
-	if (input->repeat.match <= MATCH_KEY)
-		return (struct store_blocking){BLOCKING_ALWAYS, 0};
-	if (input->repeat_kind == REPEAT_IDEMPOTENT)
-		return (struct store_blocking){BLOCKING_IDEMPOTENT, 0};
-	if (input->observes_repeats)
-		return (struct store_blocking){BLOCKING_WINDOW, 0};
-	if (input->repeat_kind == REPEAT_FREE || input->repeat_kind == REPEAT_SETS_STATE)
-		return (struct store_blocking){BLOCKING_WINDOW, input->repeat.window_ms};
-	return (struct store_blocking){BLOCKING_GUARDED, 0};
-}
-
-void claim_add_once(struct request *request, const struct hash *content)
-{
-	if (request->rules.has_unique)
-		return;
-	if (!request->rules.has_once)
-		request->rules.unique = *content;
-	request->rules.has_once = true;
-	request->command.claim.rules = request->rules;
-	if (request->command.claim.blocking.kind == BLOCKING_GUARDED)
-		request->command.claim.blocking = (struct store_blocking){
-			BLOCKING_WINDOW, request->policy.plain_retention_ms};
 }
 
 /* Revoked while its body came in, or while it waited: it is told nothing of any record. */
@@ -291,7 +259,6 @@ static bool searches_by_digest(const struct request *request)
 	const struct str token = STR(TEMPLATE_TOKEN);
 
 	return action && token_is_digest(request->token) &&
-	       settings_is_version_2(request->policy.settings) &&
 	       !policy_upstream(&request->policy)->profile.len &&
 	       (template_has(action->probe.get, token) ||
 		template_has(action->probe.preferred, token) ||
@@ -316,19 +283,13 @@ enum step step_claim_start(struct request *request)
 		return request_problem(request, PROBLEM_KEY_MALFORMED,
 				       "This action searches by the idempotency key, so it may "
 				       "contain only visible ASCII characters, and no spaces.");
-	if (request->input.repeat.match == MATCH_AGAIN && !request->repeat.has_key)
-		return step_repeat_set_key(request);
 	request->command = (struct store_command){
 		.kind = STORE_CLAIM,
-		.claim.may_pick_up = request->input.repeat.match <= MATCH_KEY &&
-				     !request->repeat.match.is_foreign && !request->is_maker,
+		.claim.may_pick_up = !request->is_maker,
+		.claim.is_version_2 = true,
 		.claim.acknowledges =
 			request_is_acknowledged(request) && !step_wait_is_wished(request),
-		.claim.repeat = request->input.repeat,
-		.claim.blocking = blocking_for(&request->input),
 		.claim.is_correction = request->correction.note.len > 0,
-		.claim.marker = request->scan ? request->scan->marker.value : STR(""),
-		.claim.resends = request->resends,
 		.claim.replaces = request->replaces,
 		.claim.former_token = inbox_former_id(request),
 		.claim.retention_ms = request->policy.retention_ms,
@@ -339,7 +300,6 @@ enum step step_claim_start(struct request *request)
 		.operation = operation_of(request),
 		.attempt = request_attempt(request),
 	};
-	request->command.claim.repeat.is_sliding = request->input.repeat_kind == REPEAT_GUARDED;
 	request->command.attempt.note = request->correction.note;
 	if (!request->command.operation.upstream.at || add_rules(request, &request->command) != 0 ||
 	    (request->declared ? declared_add_to_claim(request)
@@ -347,16 +307,10 @@ enum step step_claim_start(struct request *request)
 	    claim_add_rules_of_credential(request, &request->command) != 0 ||
 	    claim_add_server(request, &request->command) != 0 ||
 	    earlier_add_to_claim(request) != 0 || step_admit_add_to_claim(request) != 0 ||
-	    key_history_add(request, &request->command.claim) != 0 ||
 	    (request->face->before_claim && request->face->before_claim(request) != 0))
 		return request_problem(request, PROBLEM_OVERLOADED, NULL);
-	request->command.claim.is_version_2 = settings_is_version_2(request->policy.settings);
-	if (!request->command.claim.is_version_2)
-		version_1_claim(request, &request->command.claim);
 	if (!request->command.operation.summary.len)
 		request->command.operation.summary = request->input.summary;
-	if (request->scan && request->scan->phase == SCAN_DUE)
-		return STEP_SCAN;
 	if (!request->is_maker) /* its write was accepted, so it cannot be refused now */
 		memory_set_mode(request->mem, MEMORY_REPLAY);
 	return request_ask(request);

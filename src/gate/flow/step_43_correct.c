@@ -327,8 +327,8 @@ bool step_correct_review(struct request *request)
 	struct correctable own = {0};
 	const char *change;
 
-	if (request->is_reuse || request->input.repeat.match || request->input.intake ||
-	    request->policy.transport || policy_is_inbox(&request->policy) ||
+	if (request->is_reuse || request->input.intake || request->policy.transport ||
+	    policy_is_inbox(&request->policy) ||
 	    (!request->command.operation.refusal.len && !request->command.claim.predecessor_count))
 		return false;
 	sent.lines = buf_str(request_lines(request));

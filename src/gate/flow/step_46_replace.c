@@ -72,7 +72,6 @@ enum step step_replace_finish(struct request *request)
 		return request_problem(request, PROBLEM_STORE_UNAVAILABLE, NULL);
 	/* An operator's or client's cancellation came first, and a replacement would undo it. */
 	if (request->command.result == STORE_LOST &&
-	    settings_is_version_2(request->policy.settings) &&
 	    !str_equal(request->command.operation.decided_by, STR("gate")))
 		request->replaces = (struct operation_id){0};
 	waiting_call(&request->worker->gate->waiting, &request->command.operation.id);

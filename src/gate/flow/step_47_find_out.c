@@ -29,8 +29,7 @@ static enum step ask_and_sit(struct request *request)
 	request->looked_epoch = request->epoch;
 	if (!step_wait_enter(request))
 		return STEP_CLAIM;
-	if (!background_find_out(request->worker->gate, &request->result.id,
-				 request->policy.may_be_edit))
+	if (!background_find_out(request->worker->gate, &request->result.id))
 		return step_wait_leave(request);
 	if (policy_is_declared_write(&request->policy) && request->wait_until_ms)
 		longest = 1; /* tokens.max_wait is its only limit */

@@ -7,7 +7,6 @@
  */
 #include "gate/flow/declared/promise.h"
 #include "gate/flow/request.h"
-#include "gate/flow/version_1/named.h"
 #include "gate/view/operation_json.h"
 
 #include "base/err.h"
@@ -48,10 +47,9 @@ enum step step_queued_or_wait(struct request *request)
 
 enum step request_look(struct request *request)
 {
-	/* A named key may have led to the operation of another credential. */
-	struct str account = (request->named && request->is_reuse) || request->declared
-				     ? request->command.operation.account
-				     : request->account;
+	/* A business key may have led to the operation of another credential. */
+	struct str account =
+		request->declared ? request->command.operation.account : request->account;
 	bool acknowledges =
 		request->command.operation.is_unacknowledged && request_is_acknowledged(request);
 
@@ -93,7 +91,6 @@ static void show_as_made(struct request *request)
 /* False: there is no memory for it. */
 static bool write_report(struct request *request)
 {
-	const char *detail = named_explain_pending(request);
 	struct json_writer json;
 
 	request->command.operation.will_send = promise_will_send(request) == SEND_PLANNED;
@@ -101,10 +98,6 @@ static bool write_report(struct request *request)
 	json_writer_init(&json, &request->report);
 	operation_found_json(&json, &request->command, request->generation->settings,
 			     VIEWER_CALLER);
-	if (detail && !request->report.is_spoiled) { /* as a last member; it needs no escapes */
-		request->report.len--;
-		buf_printf(&request->report, ",\"detail\":\"%s\"}", detail);
-	}
 	request->result.body = buf_str(&request->report);
 	return !request->report.is_spoiled;
 }

@@ -42,10 +42,9 @@ static enum step refuse(struct request *request, enum problem problem, const cha
 enum step step_check_finish(struct request *request)
 {
 	enum check_verdict verdict = request->check.verdict;
-	bool is_unreachable = request->check.call.is_unreachable;
 
 	credential_check_fini(&request->check);
-	request->check = (struct credential_check){.call.is_unreachable = is_unreachable};
+	request->check = (struct credential_check){0};
 	switch (verdict) {
 	case CHECK_HOLDS:
 		request->has_checked = true;

@@ -11,7 +11,6 @@
  */
 #include "gate/flow/request.h"
 
-#include "gate/task_headers.h"
 #include "gate/upstream/success.h"
 
 enum { HELD_MAX = 4 * 1024 * 1024 }; /* of a larger record, only the end is held back */
@@ -28,8 +27,6 @@ bool step_stream_has_own_client(const struct request *request)
 
 	if (agent.len)
 		return str_starts_with(agent, STR("counterfoil/"));
-	if (request->input.tasks[TASK_OF_RUN].run || request->input.job.run) /* it sets the label */
-		return task_headers_are_label(request->input.fields, request->input.field_count);
 	return request->input.task.len > 0;
 }
 

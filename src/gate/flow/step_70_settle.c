@@ -7,7 +7,7 @@
  * `running` while this process lives. If it dies first, the next one finds the claim and calls it
  * unknown.
  *
- * A database server restarts within seconds. So on PostgreSQL, a version 2 client whose definite
+ * A database server restarts within seconds. So on PostgreSQL, a client whose definite
  * response awaits storage first waits for the store.
  */
 #include "gate/flow/declared/declared.h"
@@ -20,7 +20,6 @@
 #include "gate/flow/declared/delivery.h"
 #include "gate/flow/declared/promise.h"
 #include "gate/flow/preview.h"
-#include "gate/flow/version_1/task.h"
 #include "gate/peers_status.h"
 #include "gate/tap.h"
 #include "gate/upstream/lookup_refusal.h"
@@ -67,7 +66,7 @@ static void give_up_if_last(struct request *request)
 static struct retry_after asked_wait(const struct request *request)
 {
 	return (struct retry_after){
-		.until_ms = retry_after_end_ms(&request->policy, request->forward.retry_after_s,
+		.until_ms = retry_after_end_ms(request->forward.retry_after_s,
 					       env_wall_ms(request->loop->env))};
 }
 
@@ -108,21 +107,6 @@ static struct store_operation claimed(const struct request *request)
 	return operation;
 }
 
-/* Cookies are never stored. The table sends an idempotent write again if a replay would lack one.
- */
-static void note_omitted_cookie(struct request *request, struct store_answer *answer)
-{
-	struct str lines;
-
-	if (request->input.repeat_kind != REPEAT_IDEMPOTENT || !answer->status ||
-	    !http_line_value(buf_str(&request->forward.first_headers), STR("Set-Cookie")).len)
-		return;
-	lines = arena_printf(request->mem, "%.*s" REPEAT_OMITTED_HEADER ": Set-Cookie\r\n",
-			     STR_ARG(answer->headers));
-	if (lines.at)
-		answer->headers = lines;
-}
-
 static void check_searched_values(struct request *request)
 {
 	const struct request_input *input = &request->input;
@@ -149,9 +133,6 @@ static void check_searched_values(struct request *request)
 
 enum step step_settle_start(struct request *request)
 {
-	if (request->resends &&
-	    request->event == EVENT_NOT_SENT) /* the first attempt may have run */
-		request->event = request->forward.event = EVENT_LOST_SIGHT;
 	give_up_if_last(request);
 	request->command = (struct store_command){
 		.kind = STORE_SETTLE,
@@ -172,11 +153,7 @@ enum step step_settle_start(struct request *request)
 		request->command.operation.reason = STR(ASK_THERE_ALREADY);
 	} else if (request->forward.done) { /* else nothing was sent */
 		forward_settlement(&request->forward, request->account, &request->command);
-		note_omitted_cookie(request, &request->command.move.answer);
-		if (!settings_is_version_2(request->policy.settings))
-			version_1_settle(request, &request->command.move);
-		else if (request->event == EVENT_LOST_SIGHT &&
-			 policy_first_look_ms(&request->policy))
+		if (request->event == EVENT_LOST_SIGHT && policy_first_look_ms(&request->policy))
 			request->command.operation.reason =
 				retry_after_write(request->command.operation.reason,
 						  asked_wait(request), request->mem);
@@ -371,8 +348,7 @@ bool step_pause_awaits_store(struct request *request)
 				       ? request->is_maker && request->command.result == FAIL_STORE
 				       : has_definite_response(request);
 
-	if (!awaits_response || !gate_has_store_server(request->worker->gate) ||
-	    !settings_is_version_2(request->policy.settings) || request->is_gone)
+	if (!awaits_response || !gate_has_store_server(request->worker->gate) || request->is_gone)
 		return false;
 	if (!request->store_wait_until_ms)
 		request->store_wait_until_ms = request->loop->now_ms + STORE_WAIT_MS;

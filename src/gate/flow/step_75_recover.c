@@ -1,5 +1,5 @@
 /*
- * Recover: the sender of a version 2 write that became unknown waits for one probe.
+ * Recover: the sender of a declared write that became unknown waits for one probe.
  *
  * Its answer is prepared already, and only a stored result replaces it. The operation is read by
  * its ID, because another claim could send the write again.

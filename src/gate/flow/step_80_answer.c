@@ -10,7 +10,6 @@
 #include "gate/flow/declared/wording.h"
 #include "gate/flow/inbox.h"
 #include "gate/flow/request.h"
-#include "gate/flow/version_1/named.h"
 
 enum { SOCKET_BUFFER = 16384 };
 
@@ -65,10 +64,7 @@ enum step step_answer_start(struct request *request)
 	}
 	if (!promise_add_to_answer(request))
 		relay_upstream_error(request);
-	if (settings_is_version_2(request->policy.settings))
-		wording_complete(request, &request->result);
-	else if (!request->result.problem.detail)
-		request->result.problem.detail = named_explain_pending(request);
+	wording_complete(request, &request->result);
 	inbox_acknowledge(request);
 	if (request->is_claimed || request->relays_own_attempt)
 		request->result.first_headers = buf_str(&request->forward.first_headers);

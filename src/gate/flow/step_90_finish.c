@@ -8,9 +8,8 @@
  */
 #include "gate/caller/account.h"
 #include "gate/flow/declared/declared.h"
-#include "gate/flow/preview.h"
+#include "gate/flow/recognise.h"
 #include "gate/flow/request.h"
-#include "gate/flow/version_1/named.h"
 #include "gate/view/attempt_note.h"
 
 static void amend_attempt(struct request *request)
@@ -40,21 +39,6 @@ static bool holds_record(const struct request *request)
 	return command->kind == STORE_CLAIM && command->result == STORE_EXISTS &&
 	       memcmp(command->operation.id.bytes, request->result.id.bytes, OPERATION_ID_SIZE) ==
 		       0;
-}
-
-/* The operation's own caller can read its attempts, so this one names only the run. */
-static void note_foreign(struct request *request, const struct operation_id *id)
-{
-	const struct store_attempt *noted = &request->noted;
-	const struct store_attempt attempt = {.at_ms = noted->at_ms,
-					      .outcome = noted->outcome,
-					      .run = noted->run,
-					      .delivered = -1,
-					      .note = noted->note};
-
-	if (attempt_is_held(&attempt))
-		request_preview_held(request, id);
-	store_note(request->worker->gate->store, id, &attempt);
 }
 
 static bool relied_on_may_differ(const struct request *request)
@@ -91,8 +75,6 @@ static void note_verdict(struct request *request, struct store_attempt *attempt)
 void request_note(struct request *request, enum delivery delivery)
 {
 	struct store_attempt *attempt = &request->noted;
-	enum repeat_verdict verdict = request->repeat.decision.verdict;
-	bool is_held = verdict == REPEAT_HOLD || verdict == REPEAT_BUSY;
 
 	if (attempt->outcome || !request->result.outcome || request->is_claimed ||
 	    request->is_maker)
@@ -102,20 +84,6 @@ void request_note(struct request *request, enum delivery delivery)
 	attempt->delivered = delivery;
 	if (policy_is_declared_write(&request->policy))
 		note_verdict(request, attempt);
-	else if (named_is_discarded(request))
-		attempt->note = STR(NOTE_OTHER_FIELDS);
-	if (is_held)
-		attempt->note = arena_printf(request->mem, ATTEMPT_HELD_NOTE "%s",
-					     step_repeat_reason(request));
-	if (is_held && request->result.has_operation)
-		request_preview_held(request, &request->result.id);
-	else if (is_held && request->input.intercepted &&
-		 request->repeat.decision.reason == REASON_OTHER_CALLER)
-		note_foreign(request, &request->repeat.earlier);
-	else if (request->result.problem.problem == PROBLEM_CREDENTIAL_CHANGED &&
-		 request->command.kind == STORE_CLAIM &&
-		 request->repeat.of_key.reason == REASON_SAME_USER)
-		note_foreign(request, &request->command.claim.one_user.other);
 	if (request->result.has_operation &&
 	    !str_equal(request->token, request->command.operation.token))
 		attempt->token = request->token;
@@ -170,6 +138,13 @@ static void log_operation(struct log_line *line, const struct request *request)
 	log_text(line, "state", operation_state_name(request->result.state));
 }
 
+static bool has_other_fields(struct request *request)
+{
+	return relied_on_may_differ(request) ||
+	       (request->is_reuse && request->result.is_replay &&
+		!recognise_has_content_of(request, &request->command.operation));
+}
+
 static void log_request(struct request *request)
 {
 	struct log_line line;
@@ -182,7 +157,7 @@ static void log_request(struct request *request)
 	if (request->policy.action)
 		log_str(&line, "action", request->policy.action->name);
 	log_operation(&line, request);
-	if (named_differences(request) & NAMED_DIFFERS_IN_FIELDS || relied_on_may_differ(request))
+	if (has_other_fields(request))
 		log_bool(&line, "other_fields", true);
 	if (request->result.problem.problem)
 		log_text(&line, "problem", problem_kind(request->result.problem.problem)->slug);

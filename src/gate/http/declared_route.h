@@ -1,4 +1,4 @@
-/* Routes a request under a version 2 file, by its declarations alone. */
+/* Routes a request by the file's declarations alone. */
 #ifndef GATE_HTTP_DECLARED_ROUTE_H
 #define GATE_HTTP_DECLARED_ROUTE_H
 

@@ -12,11 +12,9 @@
 #include "gate/caller/tenant.h"
 #include "gate/flow/request.h"
 #include "gate/flow/secret_path.h"
-#include "gate/flow/version_1/named.h"
 #include "gate/http/http_sender.h"
 #include "gate/http/request_line.h"
 #include "gate/http/trace.h"
-#include "gate/http/version_1/entry.h"
 #include "gate/interception.h"
 #include "gate/profile_key.h"
 #include "gate/report/intercepted.h"
@@ -27,11 +25,8 @@
 /* Webhook senders are not SDKs: they need the 202 that acknowledges a queued event. */
 static bool is_transparent(const struct policy *policy, const struct exchange *exchange)
 {
-	enum client_mode mode = policy_client_mode(policy);
-
-	if (!settings_is_version_2(policy->settings))
-		mode = interception_client_mode(exchange, mode);
-	return !policy_is_inbox(policy) && sdk_is_transparent(mode, &exchange->request);
+	return !policy_is_inbox(policy) &&
+	       sdk_is_transparent(policy_client_mode(policy), &exchange->request);
 }
 
 static void read_head(struct request *request, const struct exchange *exchange)
@@ -103,7 +98,7 @@ static enum problem read_key_value(struct request *request, struct str header, s
 					    request->mem);
 		return input->token.at ? PROBLEM_NONE : PROBLEM_OVERLOADED;
 	}
-	if (r == TOKEN_MALFORMED && settings_is_version_2(policy->settings))
+	if (r == TOKEN_MALFORMED)
 		r = token_read_text(value, request->mem, &input->token, &input->token_detail);
 	if (r == TOKEN_MALFORMED)
 		return PROBLEM_KEY_MALFORMED;
@@ -146,9 +141,7 @@ static void identify(struct request *request, struct exchange *exchange)
 	else if (request->policy.action->forwards_invalid)
 		request->input.has_fallback_token =
 			read_token(request, &exchange->request) == PROBLEM_NONE;
-	if (!settings_is_version_2(settings))
-		version_1_identify(request);
-	else if (http_sender_read(request, exchange) != 0)
+	if (http_sender_read(request, exchange) != 0)
 		request_problem(request, PROBLEM_OVERLOADED, MEMORY_EXHAUSTED);
 }
 
@@ -222,8 +215,6 @@ static void body_collected(struct exchange *exchange, const struct http_refusal 
 
 	if (refusal)
 		request->result.problem = problem_of_refusal(refusal);
-	if (request->result.problem.problem == PROBLEM_BODY_TOO_LARGE && request->policy.is_named)
-		request->result.problem.detail = NAMED_TOO_LARGE;
 	request->input.body = exchange->body_text;
 	request->input.has_body |= exchange->body_text.len > 0;
 	flow_wake(request);
@@ -260,9 +251,7 @@ void http_face_begin(struct worker *worker, struct exchange *exchange, const str
 		exchange_abort(exchange);
 		return;
 	}
-	if (!settings_is_version_2(request->policy.settings)) {
-		version_1_begin(request);
-	} else if (!action) {
+	if (!action) {
 		policy_use_upstream(&request->policy, exchange->upstream);
 		profile_key_limit(&request->policy, exchange->request.method);
 	}

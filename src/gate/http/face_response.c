@@ -13,7 +13,6 @@
 #include "gate/http/problem_format.h"
 #include "gate/http/problem_protocol.h"
 #include "gate/report/intercepted.h"
-#include "gate/report/version_1/keyless_report.h"
 #include "gate/trailers.h"
 #include "gate/upstream/stored_encoding.h"
 #include "gate/upstream/unmarking.h"
@@ -116,8 +115,7 @@ static void answer_problem(struct request *request)
 		request->result.problem.id = &request->result.id;
 		request->result.problem.state = request->result.state;
 	}
-	if (request->result.problem.problem == PROBLEM_RESPONSE_NOT_RETAINED ||
-	    request->result.problem.problem == PROBLEM_POSSIBLE_REPEAT)
+	if (request->result.problem.problem == PROBLEM_RESPONSE_NOT_RETAINED)
 		kept_location(request, &lines);
 	request->result.problem.client_mode =
 		request->input.is_transparent ? CLIENT_MODE_TRANSPARENT : CLIENT_MODE_NATIVE;
@@ -279,21 +277,16 @@ static void replace_failed_redirect(struct request *request)
 
 void http_face_answer(struct request *request)
 {
-	bool is_version_1 = !settings_is_version_2(request->policy.settings);
 	struct exchange *exchange = request->owner;
 
 	replace_failed_redirect(request);
-	if (is_version_1)
-		keyless_explain(request);
 	http_face_adapt_replay(request);
 	intercepted_answer(request);
 	/* A client that retries may never read this response, and then keeps its connection open.
 	 */
-	if (!is_version_1 && request->result.problem.problem == PROBLEM_OUTCOME_UNKNOWN_NOW)
+	if (request->result.problem.problem == PROBLEM_OUTCOME_UNKNOWN_NOW)
 		exchange->request.is_persistent = false;
-	if (intercepted_is_unreachable(request))
-		exchange_reset(request->owner);
-	else if (request->result.problem.problem)
+	if (request->result.problem.problem)
 		answer_problem(request);
 	else
 		answer_whole(request);

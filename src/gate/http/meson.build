@@ -17,10 +17,4 @@ sources += files(
   'rpc_replay.c',
   'status.c',
   'stored_v1/pass_hold.c',
-  'trace.c',
-  'version_1/guessing_face.c',
-  'version_1/intercepted_claim.c',
-  'version_1/keyless_route.c',
-  'version_1/named_write.c',
-  'version_1/recorded_repeats.c',
-  'version_1/route.c')
+  'trace.c')

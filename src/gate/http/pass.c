@@ -13,15 +13,12 @@
  */
 #include "gate/http/pass.h"
 
-#include "config/named.h"
-#include "core/token.h"
 #include "gate/caller/access.h"
 #include "gate/caller/caller_jwt.h"
 #include "gate/caller/forwarded_headers.h"
 #include "gate/caller/session_binding.h"
 #include "gate/caller/sigv4.h"
 #include "gate/credential/credential.h"
-#include "gate/flow/version_1/named.h"
 #include "gate/http/cors.h"
 #include "gate/http/links.h"
 #include "gate/http/pass_internal.h"
@@ -33,22 +30,15 @@
 #include "gate/trailers.h"
 #include "gate/tunnel.h"
 #include "gate/upstream/unmarking.h"
-#include "gate/version_1/keyless.h"
 #include "net/receipt.h"
 
 #include <sys/param.h>
-
-/* Asks whether the idempotency key of a request belongs to an operation. */
-struct key_check {
-	struct store_command command;
-	struct arena mem;
-};
 
 /* In a run that only records, the gateway adds no header in either direction. */
 static bool is_invisible(const struct pass *pass)
 {
 	return pass->exchange->adoption &&
-	       settings_only_records(pass->policy.settings, policy_upstream(&pass->policy));
+	       pass->policy.settings->undeclared == SETTINGS_UNDECLARED_RECORD;
 }
 
 /* Is it a recorded write whose client has sent all of it? */
@@ -79,7 +69,7 @@ static void end_if_over(struct pass *pass)
 	struct metrics *metrics = &pass->worker->metrics;
 	int class = pass->exchange->status / 100; /* 0: none was sent */
 
-	if (pass->is_call_open || pass->is_checking_key || pass->is_recording || !pass->is_finished)
+	if (pass->is_call_open || pass->is_recording || !pass->is_finished)
 		return;
 	metrics_add(&metrics->passed[class < METRICS_CLASSES ? class : 0], 1);
 	if (pass->delivery == DELIVERY_FAILED)
@@ -172,7 +162,9 @@ static void collected(struct exchange *exchange, const struct http_refusal *refu
 
 		if (refusal->status == 413 && pass->policy.action &&
 		    settings_has_proxy(pass->policy.settings))
-			facts.detail = NAMED_TOO_LARGE;
+			facts.detail = "This write is too large to protect, and was not sent. "
+				       "Raise limits.max_body, or its action's max_body, in the "
+				       "configuration file.";
 		pass_send_problem(pass, facts, STR(""));
 		return;
 	}
@@ -467,10 +459,7 @@ static void start_call(struct pass *pass)
 	headers_to_upstream(exchange, pass->generation->settings, policy_upstream(&pass->policy),
 			    is_invisible(pass) ? STR("") : pass->request_id, pass->filter != NULL,
 			    &pass->call_headers);
-	if (settings_is_version_2(pass->policy.settings)
-		    ? pass->access == ACCESS_WRITE
-		    : pass->report.is_recorded &&
-			      (!exchange->adoption || interception_of(exchange)->key.len))
+	if (pass->access == ACCESS_WRITE)
 		pass_record_scope_key(&pass->policy, pass->caller.account, &pass->call_headers);
 	unmarking_prepare(&origin, request, &pass->call_headers);
 	cors_prepare_preflight(pass->policy.settings, request, &pass->call_headers);
@@ -501,9 +490,6 @@ static void start_call(struct pass *pass)
 	if (pass->report.is_recorded)
 		pass->record = pass_record_new(pass->worker, exchange, &pass->policy, &pass->caller,
 					       pass->request_id);
-	if (pass->access == ACCESS_WRITE && !pass->record &&
-	    !settings_is_version_2(pass->policy.settings))
-		version_1_count_write(pass->worker, &pass->policy, exchange, pass->caller.account);
 	pass->report.account = pass->caller.account;
 	pass_report_begin(&pass->report);
 	pass->is_call_open = true;
@@ -574,30 +560,13 @@ void pass_peek(struct worker *worker, struct exchange *exchange, const struct ac
 	exchange_peek(exchange, max ? max : pass->policy.max_body);
 }
 
-static void start_unless_overridden(struct pass *pass)
-{
-	/* Version 2 protects only actions, whose overrides policy_find() has checked. */
-	if (!settings_is_version_2(pass->policy.settings) && pass_overrides_method(pass))
-		pass_answer_problem(pass, PROBLEM_METHOD_OVERRIDE, NULL);
-	else
-		start_call(pass);
-}
-
 void pass_begin(struct worker *worker, struct exchange *exchange, const struct action *action,
 		enum access access)
 {
 	struct pass *pass = admit(worker, exchange, action, access);
 
-	if (!pass)
-		return;
-	/* With a key, a write whose method `protect` leaves out has not been classified. */
-	if (exchange->adoption && access == ACCESS_BY_METHOD &&
-	    !settings_is_version_2(pass->policy.settings) &&
-	    !request_method_is_safe(exchange->request.method))
-		pass->report.is_write =
-			headers_value(&exchange->request, pass->policy.settings->tokens.header)
-				.len > 0;
-	start_unless_overridden(pass);
+	if (pass)
+		start_call(pass);
 }
 
 /* In a run, the upstream's timeout ends the call only once its client has stopped waiting. */
@@ -619,16 +588,6 @@ void pass_recorded(struct worker *worker, struct exchange *exchange, const struc
 		loop_add_sweeper(exchange->loop, &pass->sweeper);
 }
 
-void pass_presumed_read(struct worker *worker, struct exchange *exchange)
-{
-	struct pass *pass = admit(worker, exchange, NULL, ACCESS_BY_METHOD);
-
-	if (!pass)
-		return;
-	pass->report.is_presumed_read = true;
-	start_unless_overridden(pass);
-}
-
 void pass_message(struct worker *worker, struct exchange *exchange, enum access access,
 		  struct pass_filter *filter)
 {
@@ -643,93 +602,6 @@ void pass_message(struct worker *worker, struct exchange *exchange, enum access 
 	pass->policy.timeout_ms = pass->policy.settings->limits.stream_timeout_ms;
 	exchange->request.target =
 		interception_exact_target(exchange, policy_upstream(&pass->policy));
-	start_unless_overridden(pass);
+	start_call(pass);
 	exchange_end_on_eof(exchange);
-}
-
-static void start_oversized(struct pass *pass)
-{
-	pass_report_log(pass->worker, &pass->policy, pass->exchange,
-			"the body exceeds limits.max_body, so the write is forwarded unprotected");
-	start_unless_overridden(pass);
-}
-
-static void key_checked(struct store_command *command)
-{
-	struct pass *pass = command->owner;
-	struct exchange *exchange = pass->exchange;
-
-	exchange->key_use =
-		command->result == 0 && !str_equal(command->operation.method, STR(TOOL_CALL_METHOD))
-			? KEY_OF_HTTP_WRITE
-			: KEY_UNUSED;
-	arena_fini(command->mem);
-	pass->is_checking_key = false;
-	if (exchange->is_ended)
-		end_if_over(pass);
-	else if (exchange->is_gone || exchange->body_refusal.status)
-		exchange_abort(exchange);
-	else if (pass->route && command->result >= 0)
-		collected(exchange, NULL);
-	else if (command->result == STORE_ABSENT)
-		start_oversized(pass);
-	else if (command->result < 0)
-		pass_answer_problem(pass, PROBLEM_STORE_UNAVAILABLE, NULL);
-	else
-		pass_answer_problem(
-			pass, PROBLEM_BODY_TOO_LARGE,
-			"An earlier request used this idempotency key, and this body is too "
-			"large to compare with it. Raise limits.max_body, or use a new key "
-			"for a new write.");
-}
-
-/* A key that is not valid here can have been claimed only under a profile, which scopes it. */
-static void check_key(struct pass *pass, struct str value)
-{
-	struct arena *mem = &pass->exchange->mem;
-	struct key_check *check = arena_zalloc(mem, sizeof(*check));
-	struct str key = {0};
-	const char *unused;
-
-	if (token_read(value, mem, &key, &unused) == TOKEN_MALFORMED)
-		key = token_scoped(STR("key"), value, mem);
-	if (!check || !key.at) {
-		pass_answer_problem(pass, PROBLEM_OVERLOADED, MEMORY_EXHAUSTED);
-		return;
-	}
-	arena_init(&check->mem, KEY_CHECK_MEMORY);
-	check->command = (struct store_command){
-		.kind = STORE_FIND,
-		.mem = &check->mem,
-		.done = key_checked,
-		.owner = pass,
-		.operation = {.account = pass->caller.account, .token = key},
-	};
-	pass->is_checking_key = true;
-	gate_ask(&pass->worker->station, &check->command);
-}
-
-void pass_check_key(struct worker *worker, struct exchange *exchange,
-		    void (*route)(struct worker *worker, struct exchange *exchange))
-{
-	struct pass *pass = admit(worker, exchange, NULL, ACCESS_NEEDS_BODY);
-
-	if (!pass)
-		return;
-	pass->route = route;
-	check_key(pass, headers_value(&exchange->request, pass->policy.settings->tokens.header));
-}
-
-void pass_oversized(struct worker *worker, struct exchange *exchange)
-{
-	struct pass *pass = admit(worker, exchange, NULL, ACCESS_WRITE);
-	struct str key;
-
-	if (!pass)
-		return;
-	key = headers_value(&exchange->request, pass->policy.settings->tokens.header);
-	if (key.len)
-		check_key(pass, key);
-	else
-		start_oversized(pass);
 }

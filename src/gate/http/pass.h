@@ -11,14 +11,8 @@
 void pass_begin(struct worker *worker, struct exchange *exchange, const struct action *action,
 		enum access access);
 
-/* A request that counts as a read only because of its name; see pass_report.h. */
-void pass_presumed_read(struct worker *worker, struct exchange *exchange);
-
 /* A write that is only recorded; see pass_record.h. `action` is a natural one, or NULL. */
 void pass_recorded(struct worker *worker, struct exchange *exchange, const struct action *action);
-
-/* A write that is too large to protect. It is rejected if an operation has its idempotency key. */
-void pass_oversized(struct worker *worker, struct exchange *exchange);
 
 /*
  * Authenticate the caller, collect the body and hand the exchange to `route`. Nothing is sent.
@@ -30,10 +24,6 @@ void pass_collect(struct worker *worker, struct exchange *exchange, const struct
 /* The same, but a body over `max` is left to be streamed. 0 means the policy's max_body. */
 void pass_peek(struct worker *worker, struct exchange *exchange, const struct action *action,
 	       size_t max, void (*route)(struct worker *worker, struct exchange *exchange));
-
-/* Sets exchange->key_use for its idempotency key, and hands the exchange to `route`. */
-void pass_check_key(struct worker *worker, struct exchange *exchange,
-		    void (*route)(struct worker *worker, struct exchange *exchange));
 
 /* Sees a response on its way to the client. The upstream is asked not to compress it. */
 struct pass_filter {

@@ -28,30 +28,6 @@ void pass_answer_problem(struct pass *pass, enum problem problem, const char *de
 	buf_fini(&lines);
 }
 
-static bool protects_nocase(const struct settings *settings, struct str method)
-{
-	for (size_t i = 0; i < settings->protect.count; i++) {
-		if (str_equal_nocase(settings->protect.methods[i], method))
-			return true;
-	}
-	return false;
-}
-
-/* Would the service take this for a protected write, on the word of a header? */
-bool pass_overrides_method(const struct pass *pass)
-{
-	const struct http_request *request = &pass->exchange->request;
-
-	for (size_t i = 0; i < request->field_count; i++) {
-		const struct http_field *field = &request->fields[i];
-
-		if (headers_is_override(field) &&
-		    protects_nocase(pass->generation->settings, field->value))
-			return true;
-	}
-	return false;
-}
-
 /* Does it read for every service, also for one that lets a request name another method? */
 static bool only_reads(const struct pass *pass)
 {

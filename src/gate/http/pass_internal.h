@@ -16,7 +16,6 @@ enum {
 	TUNNEL_CHECK_MS = 1000,
 	ABANDONED_MS = 1000, /* for the body of a response that is only recorded */
 	FILTERED_MAX = 64 * 1024 * 1024,
-	KEY_CHECK_MEMORY = 64 * 1024 * 1024,
 };
 
 struct pass {
@@ -43,7 +42,6 @@ struct pass {
 	struct stream_share tunnel_share;
 	struct str path; /* of a tunnel; normalised, or empty if it cannot be */
 	struct pass_report report;
-	bool is_checking_key;
 	struct pass_filter *filter; /* or NULL */
 	bool is_filtered;
 
@@ -57,7 +55,6 @@ struct pass {
 /* pass_admission.c */
 void pass_send_problem(struct pass *pass, struct problem_facts facts, struct str headers);
 void pass_answer_problem(struct pass *pass, enum problem problem, const char *detail);
-bool pass_overrides_method(const struct pass *pass);
 bool pass_is_let_in(struct pass *pass, const struct action *action);
 
 #endif

@@ -11,7 +11,6 @@
 #include "gate/flow/request.h"
 #include "gate/headers.h"
 #include "gate/http/trace.h"
-#include "gate/http/version_1/entry.h"
 #include "gate/operations.h"
 #include "gate/report/intercepted.h"
 #include "gate/report/later_writes.h"
@@ -67,8 +66,7 @@ struct pass_record *pass_record_new(struct worker *worker, struct exchange *exch
 static bool carries_key(const struct policy *policy, struct str name)
 {
 	return text_names_header(name, policy->settings->tokens.header) ||
-	       (settings_is_version_2(policy->settings) &&
-		text_names_header(name, policy->downstream_key.header));
+	       text_names_header(name, policy->downstream_key.header);
 }
 
 void pass_record_scope_key(const struct policy *policy, struct str account, struct buf *lines)
@@ -134,8 +132,7 @@ static int identify(struct pass_record *record, const struct exchange *exchange)
 
 	tenant_identify(settings, policy_upstream(&request->policy), &exchange->request,
 			&input->caller);
-	if (settings_is_version_2(settings) && !(subject.flags & HEADERS_PRIVATE) &&
-	    request_find_secrets(request, &subject) != 0)
+	if (!(subject.flags & HEADERS_PRIVATE) && request_find_secrets(request, &subject) != 0)
 		return FAIL_MEMORY;
 	return header_check_make(&subject, request->mem, &request->headers);
 }
@@ -166,7 +163,7 @@ static void hash_content(struct pass_record *record, struct hash *out)
 	hasher_end(&hasher, out);
 }
 
-/* In version 2, only a run that prints a report compares its writes. */
+/* Only a run that prints a report compares its writes. */
 static struct recording *begin_compared(struct pass_record *record, struct recorded_write write)
 {
 	const struct request *request = &record->request;
@@ -193,7 +190,6 @@ void pass_record_begin(struct pass_record *record)
 	struct request *request = &record->request;
 	struct exchange *exchange = request->owner;
 	const struct action *action = request->policy.action;
-	struct store_digests digests = {0};
 	struct masked_path room;
 	struct recorded_write write;
 	bool has_begun = record->has_begun;
@@ -221,13 +217,8 @@ void pass_record_begin(struct pass_record *record)
 		write.attempt.task = exchange->job.task;
 	if (exchange->job.attempt.len)
 		write.attempt.run = exchange->job.attempt;
-	if (settings_is_version_2(request->policy.settings))
-		hash_content(record, &write.content);
-	else
-		version_1_record(request, record->is_large ? &record->bytes : NULL, &digests,
-				 &write);
-	if (settings_is_version_2(request->policy.settings) && write.run &&
-	    intercepted_reviewer(write.run).known && !(action && action->is_natural))
+	hash_content(record, &write.content);
+	if (write.run && intercepted_reviewer(write.run).known && !(action && action->is_natural))
 		record->recording = begin_compared(record, write);
 	else
 		record->recording = recording_begin(request->worker, &write);

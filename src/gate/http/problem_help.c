@@ -3,52 +3,25 @@
  * their table's.
  */
 #include "gate/problem.h"
-#include "gate/version_1/keyless.h"
 
 #include "config/settings.h"
-
-static void write_protected(struct buf *body, const struct settings *settings)
-{
-	buf_append_str(body, STR("Protected methods:"));
-	for (size_t i = 0; i < settings->protect.count; i++)
-		buf_printf(body, " %.*s", STR_ARG(settings->protect.methods[i]));
-	buf_append_str(body, STR("; also PUT and DELETE with an idempotency key.\n"));
-}
 
 static struct str undeclared_rule(const struct settings *settings)
 {
 	if (settings->protects_keyed)
 		return STR("Writes that match no action are protected if they have an idempotency "
 			   "key, and otherwise forwarded without protection.\n");
-	switch (settings->undeclared) {
-	case SETTINGS_UNDECLARED_PASS:
-	case SETTINGS_UNDECLARED_RECORD:
-		return STR("Writes that match no action are forwarded without protection.\n");
-	case SETTINGS_UNDECLARED_DENY:
+	if (settings->undeclared == SETTINGS_UNDECLARED_DENY)
 		return STR("Writes that match no action are rejected.\n");
-	default:
-		return STR("");
-	}
+	return STR("Writes that match no action are forwarded without protection.\n");
 }
 
 static void write_usage(struct buf *body, const struct settings *settings)
 {
-	int mode = reads_upstream(settings, 0)->without_token;
-	bool generates =
-		settings->upstream_count &&
-		keyless_generates((enum without_token)(mode ? mode : settings->without_token));
-
 	buf_append_str(body, STR("Using idempotency keys with this gateway\n\n"));
-	if (settings->undeclared == SETTINGS_UNDECLARED_PROTECT)
-		write_protected(body, settings);
 	buf_printf(body, "The idempotency key goes in the header %.*s and is %s.\n",
 		   STR_ARG(settings->tokens.header),
-		   settings->tokens.required && !generates && !settings->protects_keyed
-			   ? "required"
-			   : "optional");
-	if (generates)
-		buf_append_str(
-			body, STR("Without one, an identical request may be taken for a retry.\n"));
+		   settings->protects_keyed ? "optional" : "required");
 	if (settings->action_count)
 		buf_append_str(body,
 			       STR("Requests that match an action are protected and validated, "
@@ -65,10 +38,8 @@ static void write_usage(struct buf *body, const struct settings *settings)
 		buf_append_duration(body, settings->tokens.tombstones_ms);
 	}
 	buf_append_str(body, STR(".\n\nStatus API\n\n"));
-	if (settings_is_version_2(settings))
-		buf_append_str(
-			body,
-			STR("GET /.counterfoil/operations?business_key=VALUE[&action=NAME]\n"));
+	buf_append_str(body,
+		       STR("GET /.counterfoil/operations?business_key=VALUE[&action=NAME]\n"));
 	buf_append_str(body, STR("GET /.counterfoil/operations?token=KEY\nGET "
 				 "/.counterfoil/operations/{id}[?wait=N]\nGET "
 				 "/.counterfoil/operations/{id}/response\nPOST "

@@ -14,7 +14,7 @@ enum { DETECTION_MEMORY = 8 * 1024 * 1024 };
 
 void problem_apply_settings(const struct settings *settings, struct problem_facts *facts)
 {
-	facts->is_version_2 = settings_is_version_2(settings);
+	facts->is_version_2 = true;
 	facts->prefers_json = settings->error_format == SETTINGS_ERRORS_JSON;
 }
 
@@ -38,9 +38,8 @@ void problem_detect_protocol(const struct settings *settings, struct exchange *e
 		payload.is_graphql ||
 		str_equal_nocase(path_last_segment(exchange->request.parts.path), STR("graphql")) ||
 		(payload.json && graphql_is_request(payload.json));
-	facts->needs_plain_json =
-		settings_is_version_2(settings) && (facts->is_graphql || payload.is_rpc);
-	if (payload.is_rpc && facts->needs_plain_json) {
+	facts->needs_plain_json = facts->is_graphql || payload.is_rpc;
+	if (payload.is_rpc) {
 		struct str id = arena_str(&exchange->mem, payload_rpc_id(&payload));
 
 		facts->rpc_id = id.len ? id : STR("null");

@@ -5,7 +5,7 @@
 #include "config/settings.h"
 #include "gate/problem.h"
 
-/* Sets is_graphql, and in version 2 rpc_id, by as much of the request as has been read. */
+/* Sets is_graphql and rpc_id, by as much of the request as has been read. */
 void problem_detect_protocol(const struct settings *settings, struct exchange *exchange,
 			     struct problem_facts *facts);
 

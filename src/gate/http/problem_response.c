@@ -125,13 +125,6 @@ static void write_body(struct buf *body, const struct problem_facts *facts,
 	}
 }
 
-/* A vendor's media type marks its command-line tools and MCP servers too. */
-static bool shows_only_message(const struct http_request *request)
-{
-	return sdk_detect(request) != SDK_NONE ||
-	       str_contains(headers_value(request, STR("Accept")), STR("/vnd."));
-}
-
 /* The new detail is kept in `text`. */
 static void complete_command(struct problem_facts *facts, const char *data, struct buf *text)
 {
@@ -167,7 +160,6 @@ void problem_answer(struct exchange *exchange, const struct problem_facts *facts
 	     !text_contains_nocase(headers_value(&exchange->request, STR("Accept")),
 				   STR("problem+json"))))
 		format = &protocol_error;
-	shown.is_for_sdk = facts->summary && shows_only_message(&exchange->request);
 	write_headers(&headers, &shown, format);
 	buf_append_str(&headers, more_headers);
 	write_body(&body, &shown, format);

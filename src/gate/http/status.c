@@ -188,8 +188,7 @@ static void list(struct status_query *inquiry)
 	inquiry->command = (struct store_command){.kind = STORE_LIST};
 	wrong = query_list(query, false, inquiry->mem, &inquiry->command);
 	if (!wrong)
-		wrong = query_business_key(inquiry->generation->settings, query, inquiry->mem,
-					   &inquiry->business_key);
+		wrong = query_business_key(query, inquiry->mem, &inquiry->business_key);
 	if (wrong) {
 		answer_problem(inquiry, PROBLEM_QUERY_MALFORMED, wrong);
 		return;
@@ -454,7 +453,7 @@ void status_refuse(struct worker *worker, struct exchange *exchange, enum proble
 	if (problem == PROBLEM_MUTATION_AMBIGUOUS)
 		detail = mutations_explain(exchange->body_text, &exchange->mem);
 	if ((problem == PROBLEM_MUTATION_AMBIGUOUS || problem == PROBLEM_OPERATION_AMBIGUOUS) &&
-	    !detail && inquiry && settings_is_version_2(inquiry->generation->settings) &&
+	    !detail && inquiry &&
 	    exchange->body_text.len < inquiry->generation->settings->limits.max_body)
 		detail = wording_json_error(exchange->body_text, &exchange->mem);
 	intercepted_reject(exchange, &(struct problem_facts){.problem = problem, .detail = detail});

@@ -72,8 +72,7 @@ static const struct settings_upstream *find(const struct settings *settings,
 		}
 	}
 	/* An alias stands for the whole server, so the longest base path wins there too. */
-	for (size_t i = 0;
-	     best && settings_distrusts_clients(settings) && i < settings->upstream_count; i++) {
+	for (size_t i = 0; best && i < settings->upstream_count; i++) {
 		if (!best->preserve_host && upstream_below(&settings->upstreams[i], best).len &&
 		    is_below(path, settings->upstreams[i].url.base_path))
 			best = &settings->upstreams[i];
@@ -232,7 +231,6 @@ void interception_begin(struct exchange *exchange)
 	if (!interception->has_request)
 		interception->on_first_request(interception);
 	interception->has_request = true;
-	exchange->keyless = interception->keyless;
 	exchange->job = interception->job;
 	if (interception->adoption.is_remote)
 		remove_run_headers(&exchange->request);

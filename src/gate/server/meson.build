@@ -17,7 +17,4 @@ sources += files(
   'stored_v1/recorded_keys.c',
   'stored_v1/survey.c',
   'stored_v1/unkeyed.c',
-  'version_1/account_keys.c',
-  'version_1/freed.c',
-  'version_1/key_changes.c',
   'worker.c')

@@ -8,7 +8,6 @@
 
 #include "base/err.h"
 #include "config/mcp.h"
-#include "config/named.h"
 #include "config/project.h"
 #include "gate/adoption.h"
 #include "gate/background/background.h"
@@ -18,8 +17,6 @@
 #include "gate/server/realms.h"
 #include "gate/server/refused_reload.h"
 #include "gate/server/renames.h"
-#include "gate/server/version_1/account_keys.h"
-#include "gate/server/version_1/key_changes.h"
 
 #include <sodium.h>
 #include <stdlib.h>
@@ -84,26 +81,15 @@ static int complete(struct project *project, struct settings *settings, char why
 	bool is_serves =
 		!project->gate->overrides.is_background &&
 		(!source->environment.at || settings->project.digest == running->project.digest);
-	int r = 0;
+	int r;
 
 	if (conflict) {
 		snprintf(why, PROJECT_WHY_SIZE, "%s", conflict);
 		return PROJECT_CONFLICT;
 	}
-	if (settings_is_version_2(settings) && (source->is_remembered || source->only.len)) {
-		snprintf(why, PROJECT_WHY_SIZE,
-			 "a version 2 file applies only to a command that names it with --config "
-			 "and has no --only");
-		return SETTINGS_WRONG;
-	}
 	if (!project->hold)
 		project->digest = settings->project.digest;
-	if (source->is_remembered)
-		r = settings_keep_protection(settings);
-	if (r == 0)
-		r = settings_name_writes(settings, source->only);
-	if (r == 0)
-		r = settings_add_implicit_servers(settings, settings, source->server);
+	r = settings_add_implicit_servers(settings, settings, source->server);
 	if (r == 0 && source->extension)
 		r = source->extension->extend(source->extension, settings);
 	if (r == 0 && !is_serves)
@@ -112,11 +98,7 @@ static int complete(struct project *project, struct settings *settings, char why
 		r = settings_qualify(settings, project->digest, is_serves);
 	if (r == 0 && !is_serves)
 		adoption_offer(project->gate, settings);
-	if (r == 0)
-		r = account_keys_load(project->gate, settings);
-	if (r == 0)
-		key_changes_record(project->gate, settings);
-	else
+	if (r != 0)
 		snprintf(why, PROJECT_WHY_SIZE, "the gateway cannot prepare the settings: %s",
 			 fail_text(r));
 	return r;

@@ -67,7 +67,7 @@ void renames_load(struct gate *gate, struct settings *settings, struct str scope
 	struct buf lines;
 
 	buf_init(&lines, 2 * STORE_DOCUMENT_VALUE_MAX);
-	if (settings_is_version_2(settings) && documents_read(gate, DOCUMENT, &lines) == 0) {
+	if (documents_read(gate, DOCUMENT, &lines) == 0) {
 		size_t known = lines.len;
 		struct str kept;
 

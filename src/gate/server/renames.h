@@ -1,4 +1,4 @@
-/* Lets the pending operations of a version 2 file follow their upstream to a new name. */
+/* Lets the pending operations of a file follow their upstream to a new name. */
 #ifndef GATE_SERVER_RENAMES_H
 #define GATE_SERVER_RENAMES_H
 

@@ -10,7 +10,6 @@
 #include "gate/http/face.h"
 #include "gate/http/named_route.h"
 #include "gate/http/status.h"
-#include "gate/http/version_1/entry.h"
 #include "gate/interception.h"
 #include "gate/policy.h"
 #include "gate/report/coverage.h"
@@ -21,15 +20,6 @@ static bool has_token(const struct settings *settings, const struct http_request
 {
 	return http_field_find(request->fields, request->field_count, settings->tokens.header) !=
 	       NULL;
-}
-
-static bool is_protected(const struct settings *settings, const struct http_request *request,
-			 const struct action *action, enum access access)
-{
-	if (access == ACCESS_WRITE && !action)
-		return settings->tokens.required || has_token(settings, request);
-	return access != ACCESS_READ &&
-	       policy_protects(settings, action, request->method, has_token(settings, request));
 }
 
 /* Proxying to an MCP server would bypass the rules on its tools. A run checks each body. */
@@ -46,7 +36,7 @@ static bool borrows_credential(const struct settings *settings, const struct exc
 {
 	const struct interception *run = interception_of(exchange);
 
-	return run && settings_is_version_2(settings) && upstream_lends_credential(upstream) &&
+	return run && upstream_lends_credential(upstream) &&
 	       !upstream_intercepts(upstream, &run->destination.host) &&
 	       settings_intercepts(settings, &run->destination.host);
 }
@@ -102,8 +92,7 @@ static void serve(struct worker *worker, struct exchange *exchange)
 	bool may_be_mcp;
 
 	if ((exchange->adoption && !interception_route(settings, exchange, &refusal)) ||
-	    !(settings_is_version_2(settings) ? task_headers_read_each(exchange, &refusal)
-					      : task_headers_read(exchange, &refusal))) {
+	    !task_headers_read_each(exchange, &refusal)) {
 		status_refuse_with(worker, exchange, &refusal);
 		return;
 	}
@@ -113,7 +102,7 @@ static void serve(struct worker *worker, struct exchange *exchange)
 		status_begin(worker, exchange);
 		return;
 	}
-	if (exchange->adoption && !named_route_match(worker, exchange, serve))
+	if (exchange->adoption && worker->gate->tap && !named_route_match(worker, exchange, serve))
 		return;
 	if (exchange->adoption)
 		note_patterns(settings, exchange);
@@ -126,9 +115,7 @@ static void serve(struct worker *worker, struct exchange *exchange)
 	refusal.detail =
 		check_target(worker, exchange, action ? action->upstream : exchange->upstream);
 	if ((!problem || may_be_mcp) && (action || has_upstream(settings, exchange)) &&
-	    (refusal.detail ||
-	     (!problem && !settings_is_version_2(settings) &&
-	      !version_1_enter_task(worker, exchange, action, access, &refusal)))) {
+	    refusal.detail) {
 		status_refuse_with(worker, exchange, &refusal);
 		return;
 	}
@@ -138,16 +125,13 @@ static void serve(struct worker *worker, struct exchange *exchange)
 		return;
 	if (!action && !has_upstream(settings, exchange))
 		problem = PROBLEM_NOT_FOUND;
-	else if (tunnel_is_requested(request) && (action || !tunnel_is_websocket(exchange) ||
-						  is_protected(settings, request, action, access)))
+	else if (tunnel_is_requested(request) &&
+		 (action || !tunnel_is_websocket(exchange) || access == ACCESS_WRITE))
 		problem = PROBLEM_UPGRADE_UNSUPPORTED;
 	if (problem != PROBLEM_NONE)
 		status_refuse(worker, exchange, problem);
-	else if (settings_is_version_2(settings))
-		declared_route(worker, exchange, action, access, serve);
 	else
-		version_1_route(worker, exchange, action, access,
-				is_protected(settings, request, action, access), serve);
+		declared_route(worker, exchange, action, access, serve);
 }
 
 /* Without these settings, an application behind an edge proxy builds wrong links. */

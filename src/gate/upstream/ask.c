@@ -91,7 +91,7 @@ static bool fit_to_mutation(struct ask *ask, const struct json_value *found, str
 	       (found && json_canonical_str(found, ask->mem, &ask->found_body) == 0);
 }
 
-/* Rules address a whole response, and a hit is often the bare item. Version 2 allows for that. */
+/* Rules address a whole response, and a hit is often the bare item. */
 static void read_hit(struct ask *ask, const struct inquiry_result *result)
 {
 	const struct action *action = ask->policy->action;

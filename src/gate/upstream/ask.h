@@ -74,7 +74,7 @@ struct ask {
 	struct str arguments;	      /* the JSON body of a POST, or a tool's arguments */
 	struct request_marker marker; /* of the operation; its value is empty if it has none */
 	struct str marked_text;
-	const struct json_value *key[RULE_PARTS_MAX]; /* in version 2: see key_values.h */
+	const struct json_value *key[RULE_PARTS_MAX]; /* see key_values.h */
 	const struct json_value *call_arguments;      /* likewise: see payload.arguments */
 	struct scan scan;
 	bool has_next_page; /* the last response did not end the scan */

@@ -102,8 +102,7 @@ bool job_has_moved(const struct job_source *source)
 {
 	struct str former = policy_upstream(source->policy)->former_service;
 
-	return former.len && settings_is_version_2(source->policy->settings) &&
-	       downstream_key_is_for(source->request->key_place, former);
+	return former.len && downstream_key_is_for(source->request->key_place, former);
 }
 
 static struct str from_location(const struct job_source *source, struct arena *mem)

@@ -19,7 +19,7 @@ struct response_facts job_read_acceptance(const struct policy *policy,
 					  const struct store_operation *operation,
 					  struct arena *mem);
 
-/* Version 2: the job was started at the URL in its upstream's moved_from. */
+/* The job was started at the URL in its upstream's moved_from. */
 bool job_has_moved(const struct job_source *source);
 
 /* The URL that a response's headers give for its job; or empty. */

@@ -1,4 +1,4 @@
-/* The values of a version 2 business key, as a probe or lookup searches for them. */
+/* The values of a business key, as a probe or lookup searches for them. */
 #ifndef GATE_UPSTREAM_KEY_VALUES_H
 #define GATE_UPSTREAM_KEY_VALUES_H
 

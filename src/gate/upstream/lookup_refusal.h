@@ -1,4 +1,4 @@
-/* A version 2 lookup carries its write's credential, so its 401 counts as that of the write. */
+/* A lookup carries its write's credential, so its 401 counts as that of the write. */
 #ifndef GATE_LOOKUP_REFUSAL_H
 #define GATE_LOOKUP_REFUSAL_H
 

@@ -27,5 +27,4 @@ sources += files(
   'success.c',
   'transport.c',
   'transport_http.c',
-  'unmarking.c',
-  'version_1/edits.c')
+  'unmarking.c')

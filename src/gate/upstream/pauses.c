@@ -98,7 +98,7 @@ static enum header_role caller_role(const void *context, struct header_name name
 	const struct settings *settings = policy->settings;
 	bool counts = name.kind == HEADER_USER || str_equal_nocase(name.text, STR("Host")) ||
 		      name_is_listed(name.text, &settings->accounts.tenant_headers) ||
-		      (settings_is_version_2(settings) && !policy_upstream(policy)->same_user &&
+		      (!policy_upstream(policy)->same_user &&
 		       sender_is_credential(settings, name) && !header_is_ignored(settings, name));
 
 	return counts ? HEADER_TENANT : HEADER_IGNORED;

@@ -1,4 +1,4 @@
-/* The values that a version 2 probe searches for, and whether probe.values covers them. */
+/* The values that a probe searches for, and whether probe.values covers them. */
 #ifndef GATE_UPSTREAM_SEARCHED_VALUES_H
 #define GATE_UPSTREAM_SEARCHED_VALUES_H
 

@@ -184,13 +184,12 @@ static void classify(struct forward *forward)
 	response.shows_result = response.status == 303 && shows_result(forward);
 	forward->shows_result = response.shows_result;
 	response.has_failed = forward->facts.has_failed || error == RESPONSE_REFUSAL;
-	if (error == RESPONSE_ERROR && !response.has_failed &&
-	    (policy_has_named_key(policy) || policy_has_business_key(policy)))
+	if (error == RESPONSE_ERROR && !response.has_failed && policy_has_business_key(policy))
 		response.rpc = forward->rpc = RPC_UNKNOWN; /* its key is neither done nor free */
 	if (is_server_fault)
 		response.rpc = forward->rpc = RPC_UNKNOWN;
 	response.names_failure = forward->facts.names_failure && !is_natural;
-	response.has_rules = has_rules(policy->action) || policy->named_by;
+	response.has_rules = has_rules(policy->action);
 	response.has_key = policy_has_downstream_key(policy) && !is_natural;
 	response.was_uncertain = forward->was_uncertain;
 	forward->event = outcome_of_response(policy->statuses, &response);

@@ -1,4 +1,4 @@
-/* The starts of the notes of version 2 attempts. They are stored, so they never change. */
+/* The starts of the notes of attempts. They are stored, so they never change. */
 #ifndef GATE_VIEW_ATTEMPT_NOTE_H
 #define GATE_VIEW_ATTEMPT_NOTE_H
 

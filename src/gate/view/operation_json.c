@@ -330,8 +330,7 @@ static bool is_of_version_2(const struct telling *telling)
 {
 	return telling->operation->is_version_2 ||
 	       (telling->protects_keyed && !telling->operation->action.len) ||
-	       (telling->action && telling->action->contract != CONTRACT_VERSION_1 &&
-		!record_is_running_job(telling->operation));
+	       (telling->action && !record_is_running_job(telling->operation));
 }
 
 static void write_lock(struct json_writer *json, const struct store_rule_view *view)

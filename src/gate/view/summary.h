@@ -11,14 +11,14 @@ enum { SUMMARY_FIELDS_MAX = 8, SUMMARY_VALUE_MAX = 80, SUMMARY_KEY_PART_MAX = 51
  * JSON in `mem`: {"text": the action's summary, filled in, "fields": {name: text}}. The fields are
  * the amounts, the business key and then the other declared scalars; secrets are masked.
  * "business_key", if there is one, lists its parts in the order of `unique.by`.
- * In version 2, `key_parts` has their values; otherwise it is NULL.
+ * `key_parts` has their values, or is NULL for an inbox event.
  * Empty if the action declares nothing to show. `command` may be NULL. 0, FAIL_MEMORY.
  */
 int summary_of(const struct action *action, struct str path, const struct json_value *command,
 	       const struct str *key_parts, struct arena *mem, struct str *out_json);
 
 /*
- * A version 2 business key for a log or a report, as in "order=7, item=A", in `mem`. It is masked
+ * A business key for a log or a report, as in "order=7, item=A", in `mem`. It is masked
  * like the summary's, also hides an idempotency key, and is short. Empty without `by` or memory.
  */
 struct str summary_key_line(const struct action *action, struct str path,

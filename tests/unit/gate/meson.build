@@ -18,7 +18,6 @@ foreach file : [
     'test_problem.c',
     'upstream/test_ask.c',
     'credential/test_secrets.c',
-    'version_1/test_repeat.c',
     'view/test_action_json.c',
     'view/test_approval_json.c',
     'view/test_difference.c',
@@ -41,11 +40,5 @@ endforeach
 test('gate words',
   executable('test_gate_words', 'words/test_words.c', 'words/headers.c', 'words/names.c',
     'words/words.c', dependencies: unit_dep),
-  workdir: meson.project_source_root() / 'tests/vectors',
-  suite: 'unit')
-
-test('gate version 1 words',
-  executable('test_gate_version_1_words', 'version_1/test_words.c', 'words/words.c',
-    dependencies: unit_dep),
   workdir: meson.project_source_root() / 'tests/vectors',
   suite: 'unit')

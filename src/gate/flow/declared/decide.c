@@ -1,5 +1,5 @@
 /*
- * Decides what a version 2 write gets, from the writes that its claim found.
+ * Decides what a write gets, from the writes that its claim found.
  *
  * A verdict that changes the store becomes the step of another claim, which acts only if those
  * writes are unchanged. So a decision is never stale, and the store thread compares no fields.

@@ -1,5 +1,5 @@
 /*
- * A version 2 write with `unique`: the keyed write, with a key that is derived from the request.
+ * A write with `unique`: the keyed write, with a key that is derived from the request.
  *
  * read.c derives the key and the digests. decide.c turns what a claim found into the facts for
  * contract_decide(), and its verdict into the next step. refusal.c words the refusals.

@@ -413,7 +413,6 @@ bool earlier_handle_result(struct request *request, enum step *out_step)
 {
 	const struct store_command *command = &request->command;
 	bool is_keyed_retry = command->result == STORE_EXISTS && !request->declared &&
-			      settings_is_version_2(request->policy.settings) &&
 			      !policy_is_inbox(&request->policy);
 
 	if (command->result == STORE_OUTDATED) {

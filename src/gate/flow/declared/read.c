@@ -1,4 +1,4 @@
-/* Derives the business key and the digests of a version 2 write, and adds them to its claims. */
+/* Derives the business key and the digests of a write, and adds them to its claims. */
 #include "gate/flow/declared/declared.h"
 
 #include "base/err.h"

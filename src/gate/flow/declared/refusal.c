@@ -1,4 +1,4 @@
-/* Words the refusals of a version 2 write. Each names its way out, and none shows a field's value.
+/* Words the refusals of a write. Each names its way out, and none shows a field's value.
  */
 #include "gate/flow/declared/declared.h"
 

@@ -1,4 +1,4 @@
-/* What was decided about a version 2 write with `unique`, for responses, reports and the log. */
+/* What was decided about a write with `unique`, for responses, reports and the log. */
 #ifndef GATE_DECLARED_RESULT_H
 #define GATE_DECLARED_RESULT_H
 

@@ -1,4 +1,4 @@
-/* Status queries for version 2 writes by business key, or by an idempotency key that was replayed.
+/* Status queries for writes by business key, or by an idempotency key that was replayed.
  */
 #ifndef GATE_FLOW_DECLARED_STATUS_H
 #define GATE_FLOW_DECLARED_STATUS_H

@@ -1,5 +1,5 @@
 /*
- * Begins each version 2 refusal with what happened and what the caller should do (see wording.h).
+ * Begins each refusal with what happened and what the caller should do (see wording.h).
  *
  * A model acts on the first sentences, and cannot edit the file. So they claim no more than the
  * write's state proves, and never invite a changed request that would be a second write.
@@ -436,11 +436,9 @@ const char *wording_json_error(struct str body, struct arena *mem)
 		.at;
 }
 
-const char *wording_unreadable_message(const struct settings *settings, struct str message,
-				       const char *otherwise, struct arena *mem)
+const char *wording_unreadable_message(struct str message, const char *otherwise, struct arena *mem)
 {
-	const char *text =
-		settings_is_version_2(settings) ? wording_json_error(message, mem) : NULL;
+	const char *text = wording_json_error(message, mem);
 
 	if (text)
 		text = arena_printf(

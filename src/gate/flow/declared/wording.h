@@ -1,4 +1,4 @@
-/* Texts of version 2 refusals that HTTP and MCP share. */
+/* Texts of refusals that HTTP and MCP share. */
 #ifndef GATE_DECLARED_WORDING_H
 #define GATE_DECLARED_WORDING_H
 
@@ -20,8 +20,8 @@ struct str wording_fetch_time(const struct request *request);
 /* A sentence in `mem` with the parser's reason and position. NULL unless `body` is invalid JSON. */
 const char *wording_json_error(struct str body, struct arena *mem);
 
-/* The whole refusal of an MCP message that is invalid JSON, in version 2; or else `otherwise`. */
-const char *wording_unreadable_message(const struct settings *settings, struct str message,
-				       const char *otherwise, struct arena *mem);
+/* The whole refusal of an MCP message that is invalid JSON; or else `otherwise`. */
+const char *wording_unreadable_message(struct str message, const char *otherwise,
+				       struct arena *mem);
 
 #endif

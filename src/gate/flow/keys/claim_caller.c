@@ -10,7 +10,6 @@
 #include "base/err.h"
 #include "core/fingerprint/coding.h"
 #include "gate/caller/account.h"
-#include "gate/caller/body_fields.h"
 #include "gate/caller/header_check.h"
 #include "gate/caller/payload_secrets.h"
 #include "gate/caller/random_key.h"
@@ -59,23 +58,12 @@ static bool has_random_key(const struct request *request, struct str body)
 	});
 }
 
-/* The field that carries the idempotency key is often called a token. */
-static struct str key_field(const struct request *request)
-{
-	struct str rest = request->policy.action ? request->policy.action->token_pointer : STR("");
-	struct str name = STR(""), part;
-
-	while (str_split(&rest, '/', &part))
-		name = part;
-	return name;
-}
-
 /* An opaque body may hold anything, such as a credential or the key itself. 0, FAIL_MEMORY. */
 static int read_body_flags(const struct request *request, unsigned *flags)
 {
 	const struct request_input *input = &request->input;
 	bool is_anonymous = input->caller.evidence.is_anonymous;
-	bool is_uuid = input->repeat.match <= MATCH_KEY && key_is_uuid(key_as_sent(request));
+	bool is_uuid = key_is_uuid(key_as_sent(request));
 	struct fingerprint_error unused;
 	struct buf room = {0};
 	struct str body;
@@ -88,9 +76,7 @@ static int read_body_flags(const struct request *request, unsigned *flags)
 	if (is_uuid && !request->is_body_opaque &&
 	    has_random_key(request, r == 0 ? body : input->body))
 		*flags |= HEADERS_RANDOM_KEY;
-	if (is_anonymous && (r != 0 || request->is_body_opaque ||
-			     (!settings_is_version_2(request->policy.settings) &&
-			      body_has_credential(body, key_field(request)))))
+	if (is_anonymous && (r != 0 || request->is_body_opaque))
 		*flags |= HEADERS_PRIVATE;
 	buf_fini(&room);
 	return r < 0 ? r : 0;
@@ -195,8 +181,7 @@ static int add_headers(struct request *request, struct store_command *command)
 		return 0;
 	if (!request->headers.digests.len) {
 		if (read_body_flags(request, &subject.flags) != 0 ||
-		    (settings_is_version_2(subject.settings) &&
-		     request_find_secrets(request, &subject) != 0) ||
+		    request_find_secrets(request, &subject) != 0 ||
 		    header_check_make(&subject, request->mem, &request->headers) != 0)
 			return FAIL_MEMORY;
 		warn_if_readable(request);
@@ -287,7 +272,7 @@ int claim_add_caller(struct request *request, struct store_command *command)
 	if (settings->accounts.from != SETTINGS_ACCOUNTS_CREDENTIAL ||
 	    policy_is_inbox(&request->policy) || request->policy.transport || command->claim.intake)
 		return 0;
-	if (settings_is_version_2(settings) && !str_equal(caller->credential, caller->account))
+	if (!str_equal(caller->credential, caller->account))
 		return 0; /* a run's account does not come from its credential */
 	command->caller.legacy_account = caller->evidence.legacy_account;
 	if (command->caller.legacy_account.len && request->policy.action)
@@ -304,7 +289,7 @@ bool claim_adopt_legacy(struct request *request)
 	request->account = STR(ACCOUNT_ANONYMOUS);
 	request->fingerprint = request->unscoped_fingerprint;
 	request->input.caller.evidence.legacy_account = STR("");
-	if (request->command.claim.legacy_rules && !request->named)
+	if (request->command.claim.legacy_rules)
 		request->rules = *request->command.claim.legacy_rules;
 	return true;
 }
@@ -319,16 +304,12 @@ enum step request_refuse_other_task(struct request *request)
 		problem = PROBLEM_BUSINESS_KEY_TAKEN;
 		shared = "business key";
 		advice = "Ask an operator for its outcome.";
-	} else if (request->command.claim.earlier.found_by) {
-		shared = "content";
-		advice = "If both are intended, give this one its own idempotency key.";
 	}
 	detail = arena_printf(request->mem,
 			      "A write outside this API key's task has the same %s, and may have "
 			      "executed. This request was not sent, and cannot get that result. %s",
 			      shared, advice);
 	request->command = (struct store_command){.kind = STORE_CLAIM, .result = STORE_FOREIGN};
-	request->repeat = (struct request_repeat){0};
 	request->result = (struct request_result){.outcome = OUTCOME_REFUSED};
 	request->is_reuse = false;
 	return request_problem(request, problem, detail.at);

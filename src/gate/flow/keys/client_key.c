@@ -17,8 +17,6 @@
 #include "core/token.h"
 #include "gate/caller/account.h"
 #include "gate/caller/random_key.h"
-#include "gate/flow/keys/action_intent.h"
-#include "gate/flow/recognise.h"
 #include "gate/profile_key.h"
 #include "store/logic/rules.h"
 
@@ -120,65 +118,11 @@ static bool is_refused(const struct request *request, bool is_altered)
 	       (is_altered || !operation->is_dispatched);
 }
 
-/* A job's named write counts as a run's, also on a listener. */
-static bool is_http_in_run(const struct request *request)
-{
-	if (settings_is_version_2(request->policy.settings))
-		return false;
-	return request->input.intercepted ||
-	       (request->input.tasks[TASK_OF_RUN].run && !request->input.is_tool_call);
-}
-
-/* After a definite failure or a replacement, the unchanged retry of a named write is a new claim.
- */
-static bool retries_named_failure(const struct request *request)
-{
-	const struct store_operation *operation = &request->command.operation;
-
-	if (!request->policy.is_named || !is_http_in_run(request) || operation->is_dispatched ||
-	    !hash_equal(&operation->fingerprint, &request->fingerprint))
-		return false;
-	if (operation->state == STATE_CANCELLED)
-		return request->named && str_equal(operation->decided_by, STR("gate"));
-	return operation->state == STATE_FAILED && !operation->decided_by.len &&
-	       !outcome_is_inconclusive(operation->answer.status);
-}
-
 /* A request that has waited for this operation gets its result. */
 static bool is_first_look(const struct request *request)
 {
 	return !request->is_reuse && !request->result.has_operation &&
-	       operation_id_equal(&request->replaces, &(struct operation_id){0}) &&
-	       !request->command.claim.earlier.found_by;
-}
-
-static bool may_take_key(const struct request *request)
-{
-	return is_first_look(request) && !request->input.repeat.match;
-}
-
-/* Another wording has replaced the unsent call, so their business key decides its retry. */
-static bool retries_replaced_call(const struct request *request)
-{
-	const struct store_operation *operation = &request->command.operation;
-
-	return request->input.is_tool_call && request->input.repeat.match == MATCH_KEY &&
-	       request->named && request->named->is_attached && is_first_look(request) &&
-	       operation->state == STATE_CANCELLED && !operation->is_dispatched &&
-	       str_equal(operation->decided_by, STR("gate"));
-}
-
-bool client_key_is_reusable(const struct request *request)
-{
-	return is_http_in_run(request) && !request->input.repeat.match &&
-	       (!request->policy.action || request->policy.is_named);
-}
-
-bool client_key_retries_refusal(const struct request *request)
-{
-	return client_key_is_reusable(request) && may_take_key(request) &&
-	       record_is_refusal(&request->command.operation) &&
-	       !operation_id_equal(&request->command.operation.id, &request->input.missed_refusal);
+	       operation_id_equal(&request->replaces, &(struct operation_id){0});
 }
 
 bool client_key_starts_anew(const struct request *request)
@@ -187,10 +131,8 @@ bool client_key_starts_anew(const struct request *request)
 	const struct recovery_record recovery = recovery_record_read(operation->probe);
 	bool is_altered = !hash_equal(&operation->fingerprint, &request->fingerprint);
 
-	if (!may_take_key(request))
-		return !is_altered && retries_replaced_call(request);
-	if (recovery.key_source != RECOVERY_KEY_CLIENTS)
-		return retries_named_failure(request);
+	if (!is_first_look(request) || recovery.key_source != RECOVERY_KEY_CLIENTS)
+		return false;
 	if (!str_equal(recovery.key, client_key_of(request)) ||
 	    time_add(operation->sent_ms, profile_key_usable_ms(&request->policy)) <=
 		    env_wall_ms(request->loop->env))
@@ -200,22 +142,7 @@ bool client_key_starts_anew(const struct request *request)
 
 bool client_key_was_passed_on(const struct request *request)
 {
-	return (profile_key_applies(&request->policy) || request->policy.may_be_edit) &&
-	       !request->input.repeat.match && !request->is_reuse &&
+	return profile_key_applies(&request->policy) && !request->is_reuse &&
 	       (request->is_claimed ||
 		(request->has_looked && request->epoch != request->looked_epoch));
-}
-
-/* An action's `fields` may leave the token out of the fingerprint. */
-bool client_key_has_same_token(struct request *request)
-{
-	enum { TOKEN_LIFETIME_MS = 5 * 60 * 1000 }; /* some services forget a token this soon */
-	const struct store_operation *earlier = &request->command.operation;
-
-	return request->input.has_client_token && !action_intent_uses_fields(request) &&
-	       !request->rules.has_lock && !earlier->is_dispatched && !earlier->job.accepted_ms &&
-	       str_equal(earlier->action, policy_action_name(&request->policy)) &&
-	       env_wall_ms(request->loop->env) - earlier->sent_ms < TOKEN_LIFETIME_MS &&
-	       header_digests_match_but_credentials(earlier->header_digests, &request->headers) &&
-	       recognise_has_content_of(request, earlier);
 }

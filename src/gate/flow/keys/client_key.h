@@ -23,16 +23,7 @@ int client_key_forward(const struct request *request, struct store_forwarded_key
  */
 bool client_key_starts_anew(const struct request *request);
 
-/* In a run, the key of a write without an action, or of a named one, outlasts a refusal. */
-bool client_key_is_reusable(const struct request *request);
-
-/* Has such a write met a refusal that its client has got? Then it starts anew too. */
-bool client_key_retries_refusal(const struct request *request);
-
-/* Was the request, or the resend that it asked for, sent under a profile's key or as an edit? */
+/* Was the request, or the resend that it asked for, sent under a profile's key? */
 bool client_key_was_passed_on(const struct request *request);
-
-/* Does it repeat the operation that it has met, with a client token that AWS still knows? */
-bool client_key_has_same_token(struct request *request);
 
 #endif
