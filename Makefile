@@ -380,33 +380,26 @@ SIMULATOR = tests/simulation/simulate
 given = $(filter-out file,$(origin $(1)))
 FIRST_SEED = $(or $(SEED),$(if $(SEEDS),1,$(shell date +%s)000))
 IS_TIMED = $(if $(SEED)$(SEEDS),$(call given,SECONDS),yes)
-simulate: ## SEED, SEEDS or SECONDS; takes JOBS, SCRIPT and a kind, such as NAMED or CONTRACT
+simulate: ## SEED, SEEDS or SECONDS; takes JOBS, SCRIPT and a kind, such as BUSINESS or FINISH
 	@tools/setup build
 	$(call build,$(BUILD),,,$(SIMULATOR))
 	$(BUILD)/$(SIMULATOR) $(strip --seed '$(FIRST_SEED)' $(SEEDS:%=--count '%') \
 		$(if $(IS_TIMED),--seconds '$(SECONDS)') $(SCRIPT:%=--script '%') \
-		$(if $(call given,JOBS),--jobs '$(JOBS)') $(if $(RESTARTS),--restarts) \
-		$(if $(WORKERS),--workers) $(if $(FLEET),--fleet) $(if $(NAMED),--named) \
+		$(if $(call given,JOBS),--jobs '$(JOBS)') \
 		$(if $(BUSINESS)$(DECLARED),--business) $(if $(CONTRACT),--contract) \
 		$(if $(FINISH),--finish))
 
-# The kinds of history. A sample has version 2's, and one of version 1's.
-KINDS = $(call one_in,5,plain --restarts --workers --fleet --named) --business --contract --finish
+# The kinds of history.
+KINDS = --business --contract --finish
 # Run a simulator command for each kind, also after one kind has failed.
-each_kind = status=0; for kind in $(KINDS:plain=''); do \
+each_kind = status=0; for kind in $(KINDS); do \
 	echo "simulate $$kind"; $(1) $$kind || status=1; done; exit $$status
 
 FIXED_SEEDS = 8000
 #   $(call fixed_seeds,KIND,COUNT_IN_A_SAMPLE,COUNT)
-fixed_seeds = $(if $(filter $(1),$(KINDS)), \
-	$(BUILD)/$(SIMULATOR) --jobs 2 --count $(call sampled,$(2),$(3)) $(1:plain=))
+fixed_seeds = $(BUILD)/$(SIMULATOR) --jobs 2 --count $(call sampled,$(2),$(3)) $(1)
 # The seeds do not depend on ROTATION, so an old and rare fault cannot fail an unrelated change.
 check-simulation: build-sanitized build-tests ## the simulator's fixed seeds; takes SAMPLE
-	$(call fixed_seeds,plain,1000,$(FIXED_SEEDS))
-	$(call fixed_seeds,--restarts,500,3000)
-	$(call fixed_seeds,--workers,300,3000)
-	$(call fixed_seeds,--fleet,150,3000)
-	$(call fixed_seeds,--named,500,3000)
 	$(call fixed_seeds,--business,1000,$(FIXED_SEEDS))
 	$(call fixed_seeds,--contract,2000,$(FIXED_SEEDS))
 	$(call fixed_seeds,--finish,1000,$(FIXED_SEEDS))

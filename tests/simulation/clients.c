@@ -2,10 +2,10 @@
 #include "world.h"
 
 const struct client_kind http_client = {.name = "http"};
-const struct client_kind run_client = {.name = "run", .has_tasks = true, .is_intercepted = true};
-const struct client_kind mcp_client = {.name = "mcp", .calls_tools = true, .has_tasks = true};
+const struct client_kind run_client = {.name = "run", .is_intercepted = true};
+const struct client_kind mcp_client = {.name = "mcp", .calls_tools = true};
 const struct client_kind remote_client = {
-	.name = "remote", .calls_tools = true, .has_tasks = true, .is_intercepted = true};
+	.name = "remote", .calls_tools = true, .is_intercepted = true};
 
 struct client *client_add(const struct line *line)
 {
@@ -18,8 +18,6 @@ struct client *client_add(const struct line *line)
 		.name = names[index],
 		.index = index,
 		.account = line->option[SAME_ACCOUNT] ? 0 : index,
-		.process = &world.clients[index],
-		.has_task = line->option[TASK] && line->kind->has_tasks,
 	};
 	return &world.clients[index];
 }

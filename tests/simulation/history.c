@@ -1,7 +1,6 @@
 /* Runs a script, injects its faults, and shrinks failures. */
 #include "business/business.h"
 #include "contract/contract.h"
-#include "version_1/version_1.h"
 
 #include <stdio.h>
 
@@ -43,7 +42,7 @@ static void check_busy_loop(void)
 {
 	enum { CLAIMS_PER_SECOND_MAX = 500 };
 
-	if (world.has_gateway && store_claim_rate() > CLAIMS_PER_SECOND_MAX)
+	if (store_claim_rate() > CLAIMS_PER_SECOND_MAX)
 		violate("4. No request claims in a busy loop",
 			STR("a request keeps claiming without a pause"));
 }
@@ -62,7 +61,6 @@ static void crash_gateway(void *unused)
 		return;
 	trace("fault", "the gateway is killed");
 	count("fault: crash");
-	version_1_note_crash();
 	gateway_crash();
 	world.is_gateway_down = true;
 	world.crashed = now();
@@ -76,7 +74,6 @@ void history_step_clock(int step_ms)
 	count("fault: clock step");
 	clock_step_wall(step_ms);
 	world.clock_offset_ms += step_ms;
-	version_1_note_clock_step();
 	if (step_ms > 0)
 		world.clock_advanced = now();
 	else
@@ -112,51 +109,35 @@ static void run_events(void)
 	}
 }
 
-void history_play(const struct script *script, uint64_t seed, bool has_gateway,
-		  struct counters *counters)
-{
-	world = (struct world){.script = script, .has_gateway = has_gateway, .counters = counters};
-	events_reset(seed);
-	sockets_reset();
-	traps_reset();
-	if (has_gateway) {
-		database_restore();
-		database_limit_index((size_t)script->lines->option[INDEX_RUN]);
-		store_begin_history(script->lines->option[LATE_RECEIPTS],
-				    script->lines->option[STORE_SERVER]);
-	}
-	if (script_is_business(script))
-		business_start();
-	else if (script_is_contract(script))
-		contract_start();
-	else
-		version_1_start();
-	run_events();
-	version_1_check_end();
-	for (struct client *client = world.clients; client < world.clients + world.client_count;
-	     client++) {
-		count(text_of("clients of kind %s", client->kind->name).at);
-		version_1_end_client(client);
-		run_end(client);
-	}
-	if (has_gateway)
-		gateway_crash();
-}
-
 const char *history_run(const struct script *script, uint64_t seed, enum verbosity verbosity,
 			struct counters *counters)
 {
-	if (!script_is_business(script) && !script_is_contract(script))
-		return version_1_run(script, seed, verbosity, counters);
 	trace_reset(verbosity);
-	history_play(script, seed, true, counters);
+	world = (struct world){.script = script, .counters = counters};
+	events_reset(seed);
+	sockets_reset();
+	traps_reset();
+	database_restore();
+	database_limit_index((size_t)script->lines->option[INDEX_RUN]);
+	store_begin_history(script->lines->option[STORE_SERVER]);
+	if (script_is_business(script))
+		business_start();
+	else
+		contract_start();
+	run_events();
+	for (struct client *client = world.clients; client < world.clients + world.client_count;
+	     client++) {
+		count(text_of("clients of kind %s", client->kind->name).at);
+		run_end(client);
+	}
+	gateway_crash();
 	return world.violation;
 }
 
 /* A smaller script has another schedule, so it gets several seeds. */
 static bool still_violates(const struct script *script, const char *property, uint64_t *seed)
 {
-	if (!version_1_supports(script))
+	if (!script_is_business(script) && !script_is_contract(script))
 		return false;
 	for (uint64_t i = 0; i < SHRINK_SCHEDULES; i++) {
 		if (history_run(script, *seed + i, PRINT_NOTHING, NULL) == property) {

@@ -6,7 +6,6 @@
  */
 #include "business/business.h"
 #include "contract/contract.h"
-#include "version_1/version_1.h"
 
 #include <errno.h>
 #include <ftw.h>
@@ -17,7 +16,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
-#include <sys/param.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -31,20 +29,13 @@ static const char usage[] =
 	"  --seconds N     run seeds for N seconds\n"
 	"  --jobs N        use N processes\n"
 	"  --script FILE   run this script; the seed then decides only the schedule\n"
-	"  --restarts      generate jobs that are killed and restarted, instead of clients\n"
-	"  --workers       generate such jobs whose requests name their task and attempt\n"
-	"  --fleet         generate such jobs on the proxy listener, behind a load balancer\n"
-	"  --named         generate clients whose runs name some writes with --only\n"
 	"  --business      generate clients of idempotency keys, budgets, locks and\n"
 	"                  approvals (alias: --declared)\n"
-	"  --contract      generate clients of a version 2 file, and changes of that file\n"
+	"  --contract      generate clients of declared writes, and changes of the file (default)\n"
 	"  --finish        generate such clients whose unknown writes have `finish`, `hold` or\n"
 	"                  the outbox\n"
 	"  --clients KIND  run only the seeds with such clients: http, run, mcp or remote\n"
 	"  --postgres URL  use this database, and DELETE its schema 'counterfoil'\n"
-	"  --exceptions    list the exceptions to the properties, with their caps\n"
-	"  --forbid NAME   treat this exception as a violation\n"
-	"  --capped        apply the caps to --script too\n"
 	"  --keep-going    list every failing seed, without its history\n"
 	"  --bytes         also print every message and the gateway's log";
 
@@ -53,8 +44,8 @@ static struct {
 	const char *script, *postgres;
 	const struct client_kind *clients;
 	generate_fn *generate;
-	bool lists_exceptions, is_capped, keeps_going, prints_bytes, is_single;
-} options = {.seed = 1, .jobs = 1, .generate = version_1_generate};
+	bool keeps_going, prints_bytes, is_single;
+} options = {.seed = 1, .jobs = 1};
 
 static struct {
 	_Atomic uint64_t started, finished, failed, digest;
@@ -99,9 +90,8 @@ static const struct client_kind *kind_of(char **argument)
 
 static void choose_generator(generate_fn *generate)
 {
-	if (options.generate != version_1_generate)
-		die("use only one of --restarts, --workers, --fleet, --named, --business, "
-		    "--contract and --finish");
+	if (options.generate)
+		die("use only one of --business, --contract and --finish");
 	options.generate = generate;
 }
 
@@ -122,8 +112,6 @@ static void read_options(char **argument)
 			options.clients = kind_of(argument++);
 		else if (strcmp(*argument, "--postgres") == 0)
 			options.postgres = value_of(argument++);
-		else if (version_1_generator(*argument))
-			choose_generator(version_1_generator(*argument));
 		else if (strcmp(*argument, "--business") == 0 ||
 			 strcmp(*argument, "--declared") == 0)
 			choose_generator(business_generate);
@@ -131,12 +119,6 @@ static void read_options(char **argument)
 			choose_generator(contract_generate);
 		else if (strcmp(*argument, "--finish") == 0)
 			choose_generator(finish_generate);
-		else if (strcmp(*argument, "--exceptions") == 0)
-			options.lists_exceptions = true;
-		else if (strcmp(*argument, "--forbid") == 0)
-			exceptions_forbid(value_of(argument++));
-		else if (strcmp(*argument, "--capped") == 0)
-			options.is_capped = true;
 		else if (strcmp(*argument, "--keep-going") == 0)
 			options.keeps_going = true;
 		else if (strcmp(*argument, "--bytes") == 0)
@@ -146,6 +128,8 @@ static void read_options(char **argument)
 	}
 	if (options.postgres && options.jobs > 1)
 		die("--postgres takes only one job, because each history empties the database");
+	if (!options.generate)
+		options.generate = contract_generate;
 	options.is_single = !options.count && !options.seconds;
 	if (!options.count)
 		options.count = options.is_single ? 1 : UINT64_MAX;
@@ -247,7 +231,6 @@ static int compare_names(const void *a, const void *b)
 	return strcmp(((const struct counter *)a)->name, ((const struct counter *)b)->name);
 }
 
-/* A seed that --clients skips counts too, so the rates can only be lower. */
 static void summarize(void)
 {
 	static struct counters total;
@@ -256,9 +239,6 @@ static void summarize(void)
 		for (const struct counter *own = shared->jobs[i].counters.list; own->value; own++)
 			counters_add(&total, own->name, own->value);
 	}
-	if (!options.script || options.is_capped)
-		shared->failed +=
-			!exceptions_keep_caps(&total, MIN(shared->started, options.count));
 	qsort(total.list, COUNTERS_MAX, sizeof(*total.list), compare_names);
 	for (int i = 0; i < COUNTERS_MAX; i++) {
 		if (total.list[i].value)
@@ -284,10 +264,6 @@ int main(int argc, char **argv)
 
 	setvbuf(stdout, NULL, _IOLBF, 0);
 	read_options(argv + 1);
-	if (options.lists_exceptions) {
-		exceptions_print();
-		return 0;
-	}
 	if (options.script)
 		script_read(options.script, &script);
 	/* A crash of the gateway must not unmap it. */

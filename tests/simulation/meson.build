@@ -11,9 +11,7 @@ simulated_symbols = [
   'search_maintain', 'files_admit', 'dialer_reserve',
 ]
 
-subdir('version_1')
-
-simulate = executable('simulate', version_1_simulation,
+simulate = executable('simulate',
   files(
     'clients.c', 'history.c', 'main.c', 'messages.c',
     'run.c', 'script.c',
@@ -22,7 +20,6 @@ simulate = executable('simulate', version_1_simulation,
     'contract/queue.c', 'contract/shop.c', 'contract/background.c', 'contract/progress.c',
     'contract/content.c', 'contract/outlines.c', 'contract/reads.c', 'contract/rules.c',
     'contract/caps.c', 'contract/erasure.c', 'contract/finish.c', 'contract/hold.c',
-    'contract/moved.c',
     'business/actions.c', 'business/approvals.c', 'business/bank.c', 'business/clients.c',
     'business/generate.c', 'business/interventions.c', 'business/keys.c', 'business/rules.c',
     'business/outlines.c', 'business/requests.c', 'business/tools.c',
@@ -38,8 +35,5 @@ if get_option('b_sanitize') != 'thread'
   test('simulation', python, args: [files('test_simulation.py'), simulate, '10'], timeout: 60)
   test('simulation cases', python,
     args: [files('test_simulation.py'), simulate, '200', '-k', 'cases'],
-    suite: ['slow', 'volume'], timeout: 240)
-  test('simulation version 1', python, args: [version_1_test, simulate, '10'], timeout: 60)
-  test('simulation version 1 cases', python, args: [version_1_test, simulate, '200', '-k', 'cases'],
     suite: ['slow', 'volume'], timeout: 240)
 endif

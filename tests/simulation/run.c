@@ -1,7 +1,6 @@
 /* The process of `counterfoil run`: it attaches, and hands over its command's connections. */
 #include "business/business.h"
 #include "contract/contract.h"
-#include "version_1/version_1.h"
 
 #include "proxy/protocol.h"
 
@@ -40,12 +39,10 @@ void run_attach(struct client *client)
 		client->run_file = create_shared_file(client);
 	files[RUN_FD_SHARED] = dup(client->run_file);
 	files[RUN_FD_ROOTS] = dup(client->run_file); /* unread without TLS */
-	if (script_is_contract(world.script))
-		entrance_describe(client, &hello);
-	else if (script_is_business(world.script))
+	if (script_is_business(world.script))
 		business_describe(client, &hello);
 	else
-		version_1_describe_run(client, &hello);
+		entrance_describe(client, &hello);
 	client->control = gateway_attach(&hello, files, COUNT_OF(files));
 }
 
@@ -64,7 +61,6 @@ void run_end(struct client *client)
 {
 	if (!client->run_file)
 		return;
-	report_check(client);
 	socket_close(client->control);
 	close(client->run_file);
 	client->control = NULL;

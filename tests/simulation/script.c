@@ -1,7 +1,6 @@
 /* Reads and prints scripts (see script.h). */
 #include "business/business.h"
 #include "contract/contract.h"
-#include "version_1/version_1.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -9,49 +8,21 @@
 enum { VALUE_MAX = 1000000 };
 
 static const char *const level_names[] = {NULL, "client", "step", "attempt"};
-const struct client_kind *const client_kinds[CLIENT_KINDS] = {&http_client, &run_client,
-							      &mcp_client, &remote_client};
+static const struct client_kind *const client_kinds[CLIENT_KINDS] = {&http_client, &run_client,
+								     &mcp_client, &remote_client};
 
 const struct option_row option_rows[OPTION_COUNT] = {
-	[SAME_ACCOUNT] = {"same_account", LEVEL_CLIENT, 60},
-	[TASK] = {"task", LEVEL_CLIENT, 90},
-	[EXACT] = {"exact", LEVEL_CLIENT},
-	[KEEP_ALIVE] = {"keep_alive", LEVEL_CLIENT, 70},
-	[LATE_RECEIPTS] = {"late_receipts", LEVEL_CLIENT, 50, {2, 2, 3, 6}},
-	[PATIENT] = {"patient", LEVEL_CLIENT, 30},
-	[MODERN] = {"modern", LEVEL_CLIENT, 50, .only_for = &remote_client},
-	[SESSIONS] = {"sessions", LEVEL_CLIENT, 100, .only_for = &remote_client},
-	[STREAMS] = {"streams", LEVEL_CLIENT, 100, .only_for = &remote_client},
-	[NEW_KEYS] = {"new_keys", LEVEL_CLIENT},
-	[ONLY] = {"only", LEVEL_CLIENT},
-	[IGNORED_HEADER] = {"ignored_header", LEVEL_CLIENT},
-	[JOB] = {"job", LEVEL_CLIENT},
+	[SAME_ACCOUNT] = {"same_account", LEVEL_CLIENT},
+	[TASK] = {"task", LEVEL_CLIENT},
 	[WORKER] = {"worker", LEVEL_CLIENT},
-	[FLEET] = {"fleet", LEVEL_CLIENT, 0, {1, 50, 3000, 3000}},
 	[QUEUE] = {"queue", LEVEL_CLIENT},
-	[THREADS] = {"threads", LEVEL_CLIENT},
-	[TWO_COPIES] = {"two_copies", LEVEL_CLIENT},
-	[SKIPS_EXISTING] = {"skips_existing", LEVEL_CLIENT},
-	[CARRIES_ON] = {"carries_on", LEVEL_CLIENT},
-	[RETRIES] = {"retries", LEVEL_CLIENT},
-	[RANDOM_KEYS] = {"random_keys", LEVEL_CLIENT},
-	[SAME_TOKEN] = {"same_token", LEVEL_CLIENT},
-	[FRESH_RUNNERS] = {"fresh_runners", LEVEL_CLIENT},
-	[LATE_RESTARTS] = {"late_restarts", LEVEL_CLIENT},
-	[SDK_KEYS] = {"sdk_keys", LEVEL_CLIENT},
-	[OTHER_HEADER] = {"other_header", LEVEL_CLIENT},
-	[ADDS_IDEMPOTENT] = {"adds_idempotent", LEVEL_CLIENT},
-	[CLIENT_TOKENS] = {"client_tokens", LEVEL_CLIENT},
-	[DECLINED] = {"declined", LEVEL_CLIENT},
 	[NAMED_USERS] = {"named_users", LEVEL_CLIENT},
-	[STOPS_IF_HELD] = {"stops_if_held", LEVEL_CLIENT},
 	[API_KEYS] = {"api_keys", LEVEL_CLIENT},
 	[RECORD] = {"record", LEVEL_CLIENT},
 	[TOOLS] = {"tools", LEVEL_CLIENT},
 	[FORMAT] = {"format", LEVEL_CLIENT},
 	[LONG_KEYS] = {"long_keys", LEVEL_CLIENT},
 	[INDEX_RUN] = {"index_run", LEVEL_CLIENT},
-	[EXTRAS] = {"extras", LEVEL_CLIENT},
 	[SDK] = {"sdk", LEVEL_CLIENT},
 	[AMOUNT] = {"amount", LEVEL_STEP},
 	[NEGATIVE] = {"negative", LEVEL_STEP},
@@ -109,59 +80,32 @@ const struct option_row option_rows[OPTION_COUNT] = {
 	[ACCEPT] = {"accept", LEVEL_ATTEMPT},
 	[SYMPTOM] = {"symptom", LEVEL_ATTEMPT},
 	[EXTENT] = {"extent", LEVEL_ATTEMPT},
-	[UNATTENDED] = {"unattended", LEVEL_CLIENT},
-	[REWORDS] = {"rewords", LEVEL_CLIENT},
-	[DAYS_LATER] = {"days_later", LEVEL_CLIENT},
-	[AFTER_OTHER_TASK] = {"after_other_task", LEVEL_CLIENT},
-	[AFTER_OTHER_ACCOUNT] = {"after_other_account", LEVEL_CLIENT},
-	[AFTER_EXPIRY] = {"after_expiry", LEVEL_CLIENT},
-	[AFTER_OTHER_SERVER] = {"after_other_server", LEVEL_CLIENT},
-	[ONE_PERMIT] = {"one_permit", LEVEL_CLIENT},
-	[ITEM] = {"item", LEVEL_STEP, 50, {1, 1, 1, 2}},
-	[KEY] = {"key", LEVEL_STEP, 40},
-	[PAUSE] = {"pause", LEVEL_STEP, 30, {2, 10, 100, 500}},
-	[GIVE_UP] = {"give_up", LEVEL_STEP, 30},
-	[RESTART] = {"restart", LEVEL_STEP, 50, {4, 30, 200, 600}},
+	[ITEM] = {"item", LEVEL_STEP, {1, 1, 1, 2}},
+	[PAUSE] = {"pause", LEVEL_STEP, {2, 10, 100, 500}},
+	[GIVE_UP] = {"give_up", LEVEL_STEP},
 	[USER] = {"user", LEVEL_STEP},
-	[DELETE] = {"delete", LEVEL_STEP},
-	[IN_VAIN] = {"in_vain", LEVEL_STEP},
-	[REDO] = {"redo", LEVEL_STEP},
-	[ADDED] = {"added", LEVEL_STEP},
-	[REFUSALS] = {"refusals", LEVEL_STEP},
-	[TIMEOUT] = {"timeout", LEVEL_ATTEMPT, 70, {4, 100, 100, 200}},
-	[DISCARD] = {"discard", LEVEL_ATTEMPT, 10},
-	[LINK_DOWN] = {"link_down", LEVEL_ATTEMPT},
-	[SLOW_ACK] = {"slow_ack", LEVEL_ATTEMPT},
-	[DISCONNECT] = {"disconnect", LEVEL_ATTEMPT, 40},
-	[ALSO_CLOSE] = {"also_close", LEVEL_ATTEMPT, 60, .only_for = &remote_client},
-	[SLOW_UPLOAD] = {"slow_upload", LEVEL_ATTEMPT, 25, {10, 200, 500, 800}},
-	[BACKOFF] = {"backoff", LEVEL_ATTEMPT, 50, {3, 50, 300, 600}},
-	[NEW_TOKEN] = {"new_token", LEVEL_ATTEMPT, 10},
+	[TIMEOUT] = {"timeout", LEVEL_ATTEMPT, {4, 100, 100, 200}},
+	[DISCONNECT] = {"disconnect", LEVEL_ATTEMPT},
+	[BACKOFF] = {"backoff", LEVEL_ATTEMPT, {3, 50, 300, 600}},
+	[NEW_TOKEN] = {"new_token", LEVEL_ATTEMPT},
 	[REWORD] = {"reword", LEVEL_ATTEMPT},
-	[LATENCY] = {"latency", LEVEL_ATTEMPT, 70, {20, 250, 400, 1200}},
-	[UNREACHABLE] = {"unreachable", LEVEL_ATTEMPT, 5},
-	[RATE_LIMIT] = {"rate_limit", LEVEL_ATTEMPT, 5},
-	[LOSE_REQUEST] = {"lose_request", LEVEL_ATTEMPT, 8},
-	[LOSE_RESPONSE] = {"lose_response", LEVEL_ATTEMPT, 10},
-	[FAIL_BEFORE] = {"fail_before", LEVEL_ATTEMPT, 5},
-	[FAIL_AFTER] = {"fail_after", LEVEL_ATTEMPT, 5},
-	[RPC_ERROR] = {"rpc_error", LEVEL_ATTEMPT},
-	[HTTP_ERROR] = {"http_error", LEVEL_ATTEMPT, 90, .only_for = &remote_client},
-	[EXPIRED_TOKEN] = {"expired_token", LEVEL_ATTEMPT, 10, .only_for = &remote_client},
-	[EXPIRED_SESSION] = {"expired_session", LEVEL_ATTEMPT, 15, .only_for = &remote_client},
-	[FAIL_HANDSHAKE] = {"fail_handshake", LEVEL_ATTEMPT, 10, .only_for = &remote_client},
-	[CRASH] = {"crash", LEVEL_ATTEMPT, 10, {15, 40, 80, 3000}},
-	[CLOCK_FORWARD] = {"clock_forward", LEVEL_ATTEMPT, 4, {500, 5000, 900000, 900000}},
-	[CLOCK_BACK] = {"clock_back", LEVEL_ATTEMPT, 3, {50, 500, 2000, 5000}},
-	[SKIP] = {"skip", LEVEL_ATTEMPT, 70, {1, 2, 3, 6}},
-	[FIRST_TRAP + TRAP_SLOW_COMMIT] = {"slow_commit", LEVEL_ATTEMPT, 20, {10, 100, 400, 1500}},
-	[FIRST_TRAP + TRAP_FAILED_COMMIT] = {"failed_commit", LEVEL_ATTEMPT, 4},
-	[FIRST_TRAP + TRAP_UNCERTAIN_COMMIT] = {"uncertain_commit", LEVEL_ATTEMPT, 4},
-	[FIRST_TRAP + TRAP_LOCKED_COMMAND] = {"lock", LEVEL_ATTEMPT, 40, {5, 10, 30, 250}},
-	[FIRST_TRAP +
-		TRAP_STALL_BEFORE_READ] = {"stall_read", LEVEL_ATTEMPT, 15, {5, 20, 100, 400}},
-	[FIRST_TRAP +
-		TRAP_STALL_AFTER_WRITE] = {"stall_write", LEVEL_ATTEMPT, 40, {5, 10, 30, 200}},
+	[LATENCY] = {"latency", LEVEL_ATTEMPT, {20, 250, 400, 1200}},
+	[RATE_LIMIT] = {"rate_limit", LEVEL_ATTEMPT},
+	[LOSE_REQUEST] = {"lose_request", LEVEL_ATTEMPT},
+	[LOSE_RESPONSE] = {"lose_response", LEVEL_ATTEMPT},
+	[FAIL_BEFORE] = {"fail_before", LEVEL_ATTEMPT},
+	[FAIL_AFTER] = {"fail_after", LEVEL_ATTEMPT},
+	[EXPIRED_TOKEN] = {"expired_token", LEVEL_ATTEMPT},
+	[CRASH] = {"crash", LEVEL_ATTEMPT, {15, 40, 80, 3000}},
+	[CLOCK_FORWARD] = {"clock_forward", LEVEL_ATTEMPT, {500, 5000, 900000, 900000}},
+	[CLOCK_BACK] = {"clock_back", LEVEL_ATTEMPT, {50, 500, 2000, 5000}},
+	[SKIP] = {"skip", LEVEL_ATTEMPT, {1, 2, 3, 6}},
+	[FIRST_TRAP + TRAP_SLOW_COMMIT] = {"slow_commit", LEVEL_ATTEMPT, {10, 100, 400, 1500}},
+	[FIRST_TRAP + TRAP_FAILED_COMMIT] = {"failed_commit", LEVEL_ATTEMPT},
+	[FIRST_TRAP + TRAP_UNCERTAIN_COMMIT] = {"uncertain_commit", LEVEL_ATTEMPT},
+	[FIRST_TRAP + TRAP_LOCKED_COMMAND] = {"lock", LEVEL_ATTEMPT, {5, 10, 30, 250}},
+	[FIRST_TRAP + TRAP_STALL_BEFORE_READ] = {"stall_read", LEVEL_ATTEMPT, {5, 20, 100, 400}},
+	[FIRST_TRAP + TRAP_STALL_AFTER_WRITE] = {"stall_write", LEVEL_ATTEMPT, {5, 10, 30, 200}},
 };
 
 const char *option_name(enum option option)
@@ -203,8 +147,6 @@ static bool read_word(struct str word, struct line *line)
 	if (line->level == LEVEL_STEP && !line->route) {
 		line->route = business_route_named(word);
 		if (!line->route)
-			line->route = route_named(word);
-		if (!line->route)
 			line->route = contract_route_named(word);
 		return line->route;
 	}
@@ -225,10 +167,10 @@ static void check_contract_line(const char *path, const struct script *script,
 {
 	if (line->level == LEVEL_CLIENT &&
 	    (!line->kind || line->kind == &run_client || line->kind != script->lines->kind))
-		die("%s: version 2 actions need one kind of client: http, remote or mcp", path);
+		die("%s: contract actions need one kind of client: http, remote or mcp", path);
 	if (line->level == LEVEL_STEP &&
 	    !(line->route && contract_route_named(str_from(line->route->name))))
-		die("%s: a script with version 2 actions can have no other routes", path);
+		die("%s: a script with contract actions can have no other routes", path);
 }
 
 static void check_business_line(const char *path, const struct script *script,
@@ -251,12 +193,10 @@ static void check_structure(const char *path, const struct script *script)
 		if (line->level > previous + 1)
 			die("%s: a step belongs under a client, and an attempt under a step", path);
 		clients += line->level == LEVEL_CLIENT;
-		if (script_is_contract(script))
-			check_contract_line(path, script, line);
-		else if (script_is_business(script))
+		if (script_is_business(script))
 			check_business_line(path, script, line);
 		else
-			version_1_check_line(path, script, line);
+			check_contract_line(path, script, line);
 	}
 	if (!clients || clients > CLIENTS_MAX)
 		die("%s: a script needs 1 to %d clients", path, CLIENTS_MAX);

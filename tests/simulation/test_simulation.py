@@ -33,9 +33,8 @@ class Simulation(unittest.TestCase):
             with self.subTest(case.name):
                 self.assert_passes('--script', case, '--count', SCHEDULES_PER_CASE)
 
-    def test_business_rules_hold_without_exceptions(self):
+    def test_business_rules_hold(self):
         summary = self.assert_passes('--business', '--count', 300)
-        self.assertNotIn('limit ', summary)
         for part in ('response: reused', 'budget-exceeded', 'lock-held', 'version-mismatch', 'with two approvals',
                      'approval-expired', 'key-reused', 'key-expired', 'after the gateway has left', 'undoes a write',
                      'its token', 'a job is done', 'used again after its end'):
@@ -47,12 +46,11 @@ class Simulation(unittest.TestCase):
             self.assertEqual(history.count('EXECUTES'), 1, history)
             self.assertIn('gets 201 replayed for #3, the effect of #2', history)
 
-    def test_contract_holds_without_exceptions(self):
+    def test_contract_holds(self):
         summary = self.assert_passes('--contract', '--count', 400)
-        self.assertNotIn('limit ', summary)
         for part in ('request-differs', 'other-caller', 'key-reused', 'outcome-unknown', 'approval-denied',
                      'probe: found', 'on may_differ', 'on same_user', 'is freed and', 'expires and',
-                     'from version 1', 'file: is refused', 'fault: crash', 'kind mcp', 'kind remote',
+                     'file: is refused', 'fault: crash', 'kind mcp', 'kind remote',
                      'file: is accepted', 'pause: refuses', 'delivered twice', 'resolve by a probe',
                      'access: is denied', 'access: is restored', 'budget-exceeded', 'lock-held', 'command: release',
                      'job: has failed', 'cannot be polled', 'another amount', 'a freed write', 'gets the failure',
@@ -96,7 +94,6 @@ class Simulation(unittest.TestCase):
                                    (['--seconds', '0'], 'needs a number'),
                                    (['--count'], 'needs a value'),
                                    (['--clients', 'ftp'], 'no kind of client'),
-                                   (['--forbid', 'x'], 'is no exception'),
                                    (['--fast'], 'unknown option'),
                                    (['--script', __file__], 'is not valid here')]:
             result = simulate(*arguments)

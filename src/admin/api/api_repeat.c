@@ -10,6 +10,7 @@
 #include "core/path_mask.h"
 #include "core/token.h"
 #include "gate/caller/random_key.h"
+#include "store/logic/rules.h"
 
 enum { WHY_MAX = 2000 };
 

@@ -69,7 +69,7 @@ static bool is_only_attempt(const struct submission *write)
 		if (each->was_unclear && !is_cleared(each) && has_same_key(each, write, POSSIBLY))
 			return false;
 	}
-	return is_undisturbed() && !(write->some_file & VERSION_1);
+	return is_undisturbed();
 }
 
 static bool may_be_acknowledged(const struct submission *write)

@@ -36,11 +36,6 @@ static bool has_flag(const struct submission *request, int flag, enum certainty 
 	return (how == CERTAINLY ? request->every_file : request->some_file) & flag;
 }
 
-static bool is_version_1(const struct submission *request)
-{
-	return has_flag(request, VERSION_1, POSSIBLY);
-}
-
 static bool lacks_key(const struct submission *request)
 {
 	if (request->is_query)
@@ -58,7 +53,6 @@ static bool differs_in(const struct submission *a, const struct submission *b, i
 	return a->content[part] != b->content[part];
 }
 
-/* A version 1 write has no digests that could show that a new part of the key differs. */
 static bool is_told_apart(const struct submission *write, const struct submission *request,
 			  int part, enum certainty how)
 {
@@ -68,8 +62,7 @@ static bool is_told_apart(const struct submission *write, const struct submissio
 		return false;
 	if (how == POSSIBLY)
 		return has_flag(request, flag, how) || has_flag(write, flag, how);
-	return has_business_key(write) && has_flag(request, flag, how) &&
-	       (has_flag(write, flag, how) || !is_version_1(write));
+	return has_business_key(write) && has_flag(request, flag, how);
 }
 
 /* An edit of `may_differ` may free such keys. */
@@ -89,23 +82,11 @@ static bool has_same_content_key(const struct submission *a, const struct submis
 	return how == POSSIBLY || a == b || some == every;
 }
 
-/*
- * Version 1 gives each destination of a local server its own idempotency keys. It also stores
- * another call with the same key apart if that comes from another environment.
- */
-static bool may_be_stored_apart(const struct submission *write, const struct submission *request)
-{
-	bool is_other_call = memcmp(write->content, request->content, sizeof(write->content)) != 0;
-
-	return contract.is_wrapped && is_version_1(write) && has_flag(write, NO_ACTION, POSSIBLY) &&
-	       (write->user != request->user || (write->token != request->token && is_other_call));
-}
-
 bool has_same_key(const struct submission *write, const struct submission *request,
 		  enum certainty how)
 {
 	enum key_kind key = request->action->key;
-	bool is_global = key == BY_ITEM && !has_flag(write, VERSION_1, opposite(how));
+	bool is_global = key == BY_ITEM;
 
 	if (write->action != request->action || lacks_key(write) || lacks_key(request) ||
 	    (!is_global && write->account != request->account) ||
@@ -113,8 +94,6 @@ bool has_same_key(const struct submission *write, const struct submission *reque
 		return false;
 	if (key == BY_CONTENT)
 		return has_same_content_key(write, request, how);
-	if (how == CERTAINLY && may_be_stored_apart(write, request))
-		return false;
 	if (key == BY_CLIENT_KEY)
 		return write->key == request->key;
 	if (key == BY_HEADER)
@@ -133,8 +112,6 @@ static bool is_other_sender(const struct submission *write, const struct submiss
 
 	if (write->account != request->account)
 		return true;
-	if (is_version_1(write))
-		return how == POSSIBLY;
 	if (write->task != request->task &&
 	    (request->is_bound || (write->is_bound && how == POSSIBLY)))
 		return true;
@@ -224,8 +201,7 @@ bool may_have_expired(int64_t since)
 static bool holds_key(const struct submission *write)
 {
 	return (write->executed || write->in_progress) && !write->freed.is_sent &&
-	       !(has_business_key(write) && write->is_revealed &&
-		 may_have_expired(is_version_1(write) ? 0 : write->sent));
+	       !(has_business_key(write) && write->is_revealed && may_have_expired(write->sent));
 }
 
 static bool holds_key_against(const struct submission *write, const struct submission *request)
@@ -247,8 +223,8 @@ static bool has_key_ended(const struct submission *write, const struct submissio
 bool has_live_key(int flags)
 {
 	for_each_submission (each) {
-		if (has_business_key(each) && holds_key(each) && !is_version_1(each) &&
-		    !each->is_risk_accepted && (each->every_file & flags) == flags)
+		if (has_business_key(each) && holds_key(each) && !each->is_risk_accepted &&
+		    (each->every_file & flags) == flags)
 			return true;
 	}
 	return false;
@@ -281,9 +257,8 @@ static bool may_be_write_of(const struct submission *write, const struct submiss
 		return false;
 	for_each_submission (each) {
 		if (!write->executed && !write->has_hit && is_before(each->recorded, request) &&
-		    holds_key(each) && !is_per_content(write) && !is_version_1(write) &&
-		    !is_version_1(each) && has_same_key(each, request, CERTAINLY) &&
-		    has_same_key(each, write, CERTAINLY))
+		    holds_key(each) && !is_per_content(write) &&
+		    has_same_key(each, request, CERTAINLY) && has_same_key(each, write, CERTAINLY))
 			return false;
 	}
 	return write->arrivals || write->has_contradiction || write->denied.is_sent ||
@@ -312,8 +287,8 @@ static bool is_blocked_by(const struct submission *write, const struct submissio
 	    (write->action->for_ms || write->action->has_hold || write->was_job))
 		return false;
 	return (is_denied || is_before(write->blocked.confirmed, request)) &&
-	       !is_version_1(write) && has_same_key(write, request, CERTAINLY) &&
-	       !write->freed.is_sent && !may_have_expired(write->at);
+	       has_same_key(write, request, CERTAINLY) && !write->freed.is_sent &&
+	       !may_have_expired(write->at);
 }
 
 static bool may_be_continued(const struct submission *write)
@@ -346,13 +321,12 @@ static bool reuses_key(const struct submission *request, enum certainty how)
 		if (each == request || lacks_key(each) || !request->key ||
 		    each->key != request->key || each->account != request->account ||
 		    each->action != request->action ||
-		    (has_same_key(each, request, opposite(how)) && !is_version_1(each) &&
+		    (has_same_key(each, request, opposite(how)) &&
 		     (how == CERTAINLY || !may_have_met_other_key(each, request))))
 			continue;
 		if (how == POSSIBLY
 			    ? !is_before(each->released, request) || may_be_continued(each)
 			    : holds_key_against(write, request) && !may_be_resumed(write) &&
-				      !is_version_1(write) && !is_version_1(each) &&
 				      !is_told_apart(each, request, IN_TENANT, POSSIBLY) &&
 				      is_before(each == write ? each->executed : each->answered,
 						request))
@@ -381,16 +355,6 @@ void contract_check_anonymous(struct str message)
 		violate(leaked, STR("a health check has a client's credential"));
 }
 
-/* Version 1 passes an expired key on, even if the outcome of its write is unknown. */
-static void pass_key_on(const struct submission *request)
-{
-	for_each_submission (each) {
-		if (each != request && has_business_key(each) && is_version_1(each) &&
-		    may_have_expired(0) && has_same_key(each, request, CERTAINLY))
-			each->freed.is_sent = true;
-	}
-}
-
 /* A stall can also delay a request, and the gateway sends some writes by itself. */
 static bool outlived_its_client(const struct submission *request)
 {
@@ -402,7 +366,7 @@ static bool outlived_its_client(const struct submission *request)
 	       !(request->action->has_finish && (request->after.began || world.crashed));
 }
 
-/* A version 1 write that was unknown beyond its key's end keeps the key while it is retained. */
+/* A write that was unknown beyond its key's end keeps the key while it is retained. */
 static bool was_recovered_late(const struct submission *write)
 {
 	return write->recovered - write->arrived - contract.lost >
@@ -426,11 +390,6 @@ static bool is_resent_without_retry(const struct submission *write)
 
 void contract_check_arrival(struct submission *request)
 {
-	if (is_version_1(request)) {
-		pass_key_on(request);
-		return;
-	}
-	moved_check_arrival(request);
 	if (may_be_only_recorded(request))
 		return;
 	if (lacks_key(request) || reuses_key(request, CERTAINLY) || is_turned_away(request))
@@ -471,7 +430,7 @@ void contract_check_reader(const struct submission *request)
 	}
 	if (write && write != request && is_other_caller(write, request, CERTAINLY))
 		violate(leaked, text_of("#%d is another caller's", write->number));
-	if (write && request->is_query && !is_version_1(write) &&
+	if (write && request->is_query &&
 	    (request->faults->option[PEEK] == WITHOUT_TENANT ||
 	     (request->user == NOBODY && write->user != NOBODY)))
 		violate(leaked, text_of("#%d had a header that the query lacks", write->number));
@@ -491,8 +450,6 @@ static void check_result(const struct submission *request, const struct submissi
 		violate(false_success, STR("the response names no effect"));
 	else if (!has_same_key(write, request, POSSIBLY) || reuses_key(request, CERTAINLY))
 		violate(false_success, STR("the keys do not match"));
-	else if (is_version_1(write))
-		count("key: holds after the move from version 1");
 	else if (has_key_ended(write, request))
 		violate(false_success, STR("that write's key has ended"));
 	else if (has_other_fingerprint(write, request, CERTAINLY))
@@ -632,9 +589,7 @@ static bool is_justified(const struct submission *request)
 	    (is_refusal(request, 422, "key-reused") && reuses_key(request, POSSIBLY)))
 		return true;
 	for_each_submission (each) {
-		/* A version 1 key keeps its answers. */
-		if (may_be_write_of(each, request) &&
-		    (is_version_1(each) || has_row(each, request)))
+		if (may_be_write_of(each, request) && has_row(each, request))
 			return true;
 	}
 	return false;
@@ -674,14 +629,6 @@ void contract_check_response(struct submission *request)
 	     (request->is_rate_limited && str_equal(request->state, STR("queued")) &&
 	      !is_dispatched(request->action))))
 		request->released = moment();
-	if (is_version_1(request) && has_problem(request, "not-sent"))
-		pass_key_on(request);
-	if (is_version_1(request))
-		return;
-	if (has_problem(request, "upgrade-hold")) {
-		moved_check_hold(request);
-		return;
-	}
 	if (may_be_only_recorded(request)) {
 		check_recorded(request);
 		return;

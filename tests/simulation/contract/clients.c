@@ -168,12 +168,6 @@ static bool is_final(const struct submission *request)
 	       has_problem(request, "budget-exceeded");
 }
 
-/* Without an action, version 1 takes any JSON-RPC error for a failure. */
-static bool is_stored_as_failure(const struct submission *call)
-{
-	return !call->executed || (call->some_file & VERSION_1 && call->some_file & NO_ACTION);
-}
-
 /* False: the step has its result, or its write is rightly not this client's to make. */
 static bool follow_remedy(struct sender *sender)
 {
@@ -182,7 +176,7 @@ static bool follow_remedy(struct sender *sender)
 	bool has_failed = str_equal(request->state, STR("failed")) ||
 			  str_equal(request->state, STR("cancelled")) ||
 			  (request->error && request->error != request &&
-			   is_stored_as_failure(request->error) && contract.has_tools);
+			   !request->error->executed && contract.has_tools);
 
 	if (is_final(request))
 		return false;
@@ -196,10 +190,6 @@ static bool follow_remedy(struct sender *sender)
 		sender->client->token++;
 	if (is_denied_access(request))
 		restore_account();
-	else if (request->some_file & VERSION_1)
-		file_edit(VERSION_1);
-	else if (has_problem(request, "upgrade-hold"))
-		return moved_follow_remedy(request);
 	else if (has_problem(request, "other-caller"))
 		return add_to_file(request, HAS_SAME_USER);
 	else if (has_problem(request, "request-differs"))
@@ -449,8 +439,7 @@ void contract_start(void)
 		contract.has_queues || contract.has_rules ? 2 * DEADLINE_S * 1000 : KEY_MS;
 	outage_reset();
 	caps_start();
-	gateway_set_up(&(struct gateway_setup){file_text(contract.file), shop_accept, true,
-					       file_accept_unchanged, moved_check_confirmation});
+	gateway_set_up(&(struct gateway_setup){file_text(contract.file), shop_accept, true});
 	gateway_start();
 	event_after(DEADLINE_S * SECOND, miss_deadline, NULL);
 	for (; line->level; line = line_skip(line)) {

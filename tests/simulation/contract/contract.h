@@ -60,11 +60,11 @@ enum file_flag {
 	RENAMED = 32, /* the actions, and their routes' parameter */
 	MOVED = 64,   /* to another host, with moved_from */
 	MOVED_UNDECLARED = 128,
-	VERSION_1 = 256,
+	UNUSED = 256, /* its edit is skipped; saved scripts have the numbers of the others */
 	NO_PROBE = 512,
 	ACCOUNT_REMOVED = 1024, /* `accounts` lacks the first client's, and `local` */
 	CAPS_RAISED = 2048,
-	KEYED = 4096,	    /* `undeclared: keyed`, or `protect` in version 1 */
+	KEYED = 4096,	    /* `undeclared: keyed` */
 	NO_ACTION = 8192,   /* so that KEYED protects the writes of `by_client_key` */
 	NO_SETTING = 16384, /* `finish` or `hold` */
 	SHORTER = 32768,    /* SHORT_FINISH_MS, or `hold: 0s` */
@@ -180,7 +180,7 @@ struct submission {
 	bool is_revealed;  /* the gateway can know that */
 	int64_t revealed;  /* since when it can have had a result to give; from now() */
 	int64_t succeeded; /* when its first attempt got a success in good time */
-	int64_t recovered; /* when a probe or an operator revealed it under version 2 */
+	int64_t recovered; /* when a probe or an operator revealed it */
 	bool may_lack_response, is_rate_limited;
 	bool met_outage; /* which left its outcome open */
 	struct retry_after next_send, next_probe;
@@ -346,9 +346,6 @@ void file_durations_since(const struct contract_action *action, int64_t from, in
 bool file_edit(int flag);
 /* Likewise, and accepts the risk if the file is refused. */
 bool file_edit_accepting(int flag);
-
-/* The gateway refuses its own file, at a start or for a new run. True: the risk is accepted. */
-bool file_accept_unchanged(void);
 
 /* generate.c */
 
@@ -555,7 +552,7 @@ bool is_refusal(const struct submission *request, int status, const char *proble
 bool has_problem(const struct submission *request, const char *problem);
 /* Does its response contain the word, in any case? */
 bool names(const struct submission *request, const char *word);
-/* Does a key certainly live that was made under a version 2 file with all of these flags? */
+/* Does a key certainly live that was made under a file with all of these flags? */
 bool has_live_key(int flags);
 /* Can a business key that was taken at that time have expired? */
 bool may_have_expired(int64_t since);
@@ -566,18 +563,5 @@ void contract_check_anonymous(struct str message);
 void contract_check_arrival(struct submission *request);
 void contract_check_reader(const struct submission *request);
 void contract_check_response(struct submission *request);
-
-/* moved.c */
-
-/* Can version 1 remember a write by its task or its content alone? */
-bool moved_may_be_refused(void);
-/* Is such a write the cause that the last refusal of a file names? */
-bool moved_justifies_refusal(void);
-/* The operator edited nothing that a load cannot detect, so confirming frees no key. */
-void moved_check_confirmation(void);
-void moved_check_arrival(const struct submission *request);
-void moved_check_hold(const struct submission *request);
-/* Runs the command that an `upgrade-hold` names. False: the held write has executed. */
-bool moved_follow_remedy(const struct submission *request);
 
 #endif

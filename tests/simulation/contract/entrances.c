@@ -25,8 +25,7 @@ static bool is_direct(const struct client *client)
 
 static bool has_api_key(const struct client *client)
 {
-	return !is_attached(client) || !client->line->option[NO_API_KEY] ||
-	       world.script->lines->option[FILE_FLAGS] & VERSION_1;
+	return !is_attached(client) || !client->line->option[NO_API_KEY];
 }
 
 static bool is_bound(const struct client *client)

@@ -1,4 +1,4 @@
-/* The version 2 file, which declares the actions of the script, and its changes. */
+/* The file, which declares the actions of the script, and its changes. */
 #include "contract.h"
 
 enum { FIRST_RULE_ACTION = 12, FIRST_CONTENT_ACTION = 34, KEYED_ROUTE = 48 };
@@ -256,9 +256,6 @@ static const char *key_rules(const struct contract_action *action, int flags)
 
 	if (action->key == BY_CLIENT_KEY)
 		return ADD(text, "retention: forever");
-	if (flags & VERSION_1)
-		return ADD(text, "unique: {for: %dms, by: [%sitem%s]}", contract.key_ms,
-			   contract.has_tools ? "" : "shop, ", line);
 	if (action->key == BY_CONTENT)
 		ADD(text, "unique: {per: content%s%s}",
 		    action->for_ms ? text_of(", for: %dms", action->for_ms).at : "",
@@ -352,7 +349,7 @@ static const char *declaration_of(const struct contract_action *action, int flag
 		ADD(text, "max_response: %d", STORED_RESPONSE_MAX);
 	}
 	ADD(text, "failed_when: [{at: %s/status, is: declined}]", result);
-	if (!(flags & VERSION_1) && !world.script->lines->option[OK_FALSE])
+	if (!world.script->lines->option[OK_FALSE])
 		ADD(text, "succeeded_when: [{at: %s/id}]", result);
 	if (action->has_approval)
 		ADD(text, "approval: {when: always, expires: 3s}");
@@ -410,12 +407,12 @@ static const char *upstream_key_setting(void)
 
 const char *file_text(int flags)
 {
-	const char *keyed = flags & VERSION_1 ? "protect" : "keyed";
 	const char *callers = text_of("%s%s", flags & HAS_SAME_USER ? ", same_user: true" : "",
 				      access_setting(flags))
 				      .at;
 	struct str text = text_of(
-		"%sthreads: 2\n"
+		"version: 2\n"
+		"threads: 2\n"
 		"log: {level: warning}\n"
 		"audit: {checkpoint_interval: 1h}\n"
 		"proxy: {listen: '127.0.0.1:8082'}\n"
@@ -425,13 +422,12 @@ const char *file_text(int flags)
 		"tokens: {max_wait: %dms, retention: %s, tombstones: %dms%s}\n"
 		"accounts: {from: key%s}\n"
 		"upstreams: {default: {url: 'http://%s%s', timeout: %dms%s%s%s}}\n",
-		flags & VERSION_1 ? "without_token: generate\n" : "version: 2\n",
-		flags & KEYED ? keyed : "record", OUTBOX_ATTEMPTS, max_wait_ms(),
+		flags & KEYED ? "keyed" : "record", OUTBOX_ATTEMPTS, max_wait_ms(),
 		flags & KEYED ? "forever" : text_of("%dms", contract.key_ms / 2).at,
 		contract.key_ms, flags & IGNORES_WORKER ? ", ignore_headers: [X-Worker]" : "",
 		flags & TENANT_IN_KEY ? ", tenant_headers: [X-Branch]" : "", file_host(flags),
 		contract.has_tools ? "/" REMOTE_PATH : "", SEND_TIMEOUT_MS, callers,
-		flags & VERSION_1 ? ", hosts: [" UPSTREAM_HOST "]" : upstream_key_setting(),
+		upstream_key_setting(),
 		flags & MOVED ? text_of(", hosts: [" UPSTREAM_HOST ", " SECOND_HOST
 					"], moved_from: 'http://" UPSTREAM_HOST "%s'",
 					contract.has_tools ? "/" REMOTE_PATH : "")
@@ -453,15 +449,15 @@ const char *file_text(int flags)
 	return text.at;
 }
 
-/* A file never returns to version 1 or to its old host, and never starts another environment. */
+/* A file never returns to its old host, and never starts another environment. */
 static bool is_skipped(int flag)
 {
 	if (contract.has_rules && flag & (LINE_IN_KEY | TENANT_IN_KEY))
 		return true;
 	if (flag == NO_ACTION)
 		return !(contract.file & KEYED) || is_used(&actions[KEYED_ROUTE]);
-	if (flag == VERSION_1)
-		return !(contract.file & VERSION_1);
+	if (flag == UNUSED)
+		return true;
 	if (flag == MOVED || flag == MOVED_UNDECLARED)
 		return contract.file & MOVED || contract.is_wrapped ||
 		       (flag == MOVED_UNDECLARED && !has_live_key(0));
@@ -469,26 +465,12 @@ static bool is_skipped(int flag)
 	       (flag == TENANT_IN_KEY || flag == IGNORES_WORKER || flag == NO_PROBE);
 }
 
-static void note_accepted(void)
+static bool accept_risk(void)
 {
 	trace("operator", "accepts the risk");
 	count("file: is accepted");
 	for_each_submission (each)
 		each->is_risk_accepted = true;
-}
-
-/* A version 1 request that overlapped the reload can have been stored after it. */
-bool file_accept_unchanged(void)
-{
-	if (!moved_justifies_refusal())
-		return false;
-	note_accepted();
-	return true;
-}
-
-static bool accept_risk(void)
-{
-	note_accepted();
 	if (gateway_reload_accepted())
 		return true;
 	violate(silent, STR("the accepted file is refused"));
@@ -514,14 +496,13 @@ static void note_loaded(int flags, bool removes_part)
 
 static bool edit(int flag, bool accepts_risk)
 {
-	int next = (contract.file ^ flag) & ~VERSION_1;
+	int next = contract.file ^ flag;
 	int removed = contract.file & flag & (LINE_IN_KEY | TENANT_IN_KEY);
 	bool is_risky = removed || flag == MOVED_UNDECLARED, is_loaded = true;
-	bool forgets_write = moved_may_be_refused();
 
 	if (is_skipped(flag))
 		return true;
-	if (world.is_gateway_down && !is_risky && !forgets_write)
+	if (world.is_gateway_down && !is_risky)
 		settings_use(file_text(next));
 	else if (gateway_is_ready())
 		is_loaded = gateway_reload(file_text(next));
@@ -530,10 +511,9 @@ static bool edit(int flag, bool accepts_risk)
 	trace("operator", "changes the file from %d to %d: %s", contract.file, next,
 	      is_loaded ? "loaded" : "refused");
 	count(is_loaded ? "file: is changed" : "file: is refused");
-	forgets_write = !is_loaded && moved_justifies_refusal();
-	if (is_loaded ? is_risky && has_live_key(removed) : !is_risky && !forgets_write)
+	if (is_loaded ? is_risky && has_live_key(removed) : !is_risky)
 		violate(silent, text_of("flag %d. %s", flag, gateway_refusal().at));
-	else if (!is_loaded && (is_risky ? removed && accepts_risk : forgets_write))
+	else if (!is_loaded && removed && accepts_risk)
 		is_loaded = accept_risk();
 	if (is_loaded)
 		note_loaded(next, removed);

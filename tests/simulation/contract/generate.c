@@ -1,4 +1,4 @@
-/* Generates scripts for a version 2 file. Most have one action, so that requests meet. */
+/* Generates scripts for the contract. Most have one action, so that requests meet. */
 #include "contract.h"
 
 #include "gate/background/steps.h"
@@ -7,6 +7,7 @@ enum { ATTEMPTS_MAX = 3, EDIT_CHOICES = 10, QUEUE_PERCENT = 3, REMOVAL_PERCENT =
 enum { RULE_PERCENT = 35, OUTLINE_PERCENT = 25, FINISH_OUTLINE_PERCENT = 55 };
 enum { CONTENT_EVERY = 5, CONTENT_OUTLINE_PERCENT = 40 }; /* one in so many seeds */
 enum { EXTENDED_EVERY = 7, KEYED_EVERY = 3, ROLLOVER_MAX_MS = 300 };
+enum { LATE_PROBE = UNUSED };	 /* of a drawn file: it starts without a probe, for one account */
 enum { FIRST_RESEND_MS = 1500 }; /* by then, the gateway has resent an action's lost write */
 
 static const struct client_kind *const kinds[] = {&http_client, &http_client,	&http_client,
@@ -136,13 +137,12 @@ static int draw_file(uint64_t *state, const struct contract_action *action)
 				    MEMO_MAY_DIFFER | HAS_SAME_USER,
 				    MEMO_MAY_DIFFER | HAS_SAME_USER | IGNORES_WORKER,
 				    LINE_IN_KEY | TENANT_IN_KEY,
-				    VERSION_1};
+				    LATE_PROBE};
 	int file = files[random_below(state, COUNT_OF(files))];
 
-	/* Version 1 has no `per`. Its probes follow other rules, so a probe is added later. */
-	if (file == VERSION_1 && is_per_task(action))
+	if (file == LATE_PROBE && is_per_task(action))
 		file = MEMO_MAY_DIFFER;
-	return action->route.has_probe && (file == VERSION_1 || !random_below(state, 4))
+	return action->route.has_probe && (file == LATE_PROBE || !random_below(state, 4))
 		       ? file | NO_PROBE
 		       : file;
 }
@@ -284,8 +284,6 @@ static void add_changes(uint64_t *state, const struct contract_action *action, s
 
 	if (action->route.has_probe)
 		drop_small_steps(out);
-	if (file & VERSION_1 && !out->lines[2].option[EDIT])
-		out->lines[2].option[EDIT] = VERSION_1;
 	if (file & LINE_IN_KEY && !random_below(state, 8)) {
 		out->lines[2].option[EDIT] = random_below(state, 2) ? LINE_IN_KEY : TENANT_IN_KEY;
 		out->lines[2].option[ACCEPT] = 1;
@@ -321,9 +319,7 @@ static void add_clients(struct generator *generator, const struct client_kind *k
 		struct line *client = add_line(generator, LEVEL_CLIENT);
 
 		client->kind = kind;
-		/* Version 1 lets two accounts write one item, which no search by item tells apart.
-		 */
-		if (file & VERSION_1 && action->route.has_probe)
+		if (file & LATE_PROBE && action->route.has_probe)
 			client->option[SAME_ACCOUNT] = 1;
 		if (is_per_task(action) && !client->option[TASK] && random_below(state, 20))
 			client->option[TASK] = 1;
@@ -334,7 +330,7 @@ static void add_clients(struct generator *generator, const struct client_kind *k
 				add_line(generator, LEVEL_ATTEMPT);
 		}
 	}
-	script->lines->option[FILE_FLAGS] = file;
+	script->lines->option[FILE_FLAGS] = file & ~LATE_PROBE;
 	if (action->key == BY_CONTENT)
 		favour_repeats(state, script);
 }
@@ -403,9 +399,6 @@ static void extend(uint64_t seed, struct script *script)
 	}
 	if (has_caps)
 		add_caps(state, script);
-	/* The key of an erased version 1 write cannot be rebuilt, so more edits are refused. */
-	if (script->lines->option[FILE_FLAGS] & VERSION_1)
-		return;
 	for (struct line *line = script->lines; line->level; line++)
 		line->option[ERASE] =
 			line->level == LEVEL_ATTEMPT && random_below(state, 6) < (has_caps ? 1 : 4);
@@ -420,16 +413,6 @@ static bool has_only_plain_actions(const struct script *script, const struct end
 	return true;
 }
 
-/* The first write has no key, and mostly an unknown outcome when the file moves to version 2. */
-static void lose_keyless_write(uint64_t *state, struct script *script)
-{
-	int *attempt = script->lines[2].option;
-
-	script->lines[1].option[KEYLESS] = 1;
-	attempt[random_below(state, 2) ? LOSE_RESPONSE : FAIL_AFTER] = random_below(state, 4) > 0;
-	attempt[NEW_KEY] = 0;
-}
-
 /* Leaves a script's writes to `undeclared: keyed`. Edits declare their route, or remove it again.
  */
 static void leave_undeclared(uint64_t state, struct script *script)
@@ -442,8 +425,8 @@ static void leave_undeclared(uint64_t state, struct script *script)
 	for (const struct line *line = script->lines; line->level; line++)
 		may_hang |= line->option[OUTAGE] > 0;
 	script->lines->option[FILE_FLAGS] |= KEYED | (random_below(&state, 6) ? NO_ACTION : 0);
-	if ((script->lines->option[FILE_FLAGS] & (NO_ACTION | VERSION_1)) == NO_ACTION &&
-	    !script->lines->kind->calls_tools && state % 3 == 0)
+	if (script->lines->option[FILE_FLAGS] & NO_ACTION && !script->lines->kind->calls_tools &&
+	    state % 3 == 0)
 		route = contract_route_named(STR("keyed_deduplicated"));
 	for (struct line *line = script->lines; line->level; line++) {
 		int *option = line->option;
@@ -462,8 +445,6 @@ static void leave_undeclared(uint64_t state, struct script *script)
 			option[BACKOFF] += FIRST_RESEND_MS;
 		}
 	}
-	if (script->lines->option[FILE_FLAGS] & VERSION_1 && !may_hang && random_below(&state, 2))
-		lose_keyless_write(&state, script);
 }
 
 void contract_generate(uint64_t seed, struct script *out)

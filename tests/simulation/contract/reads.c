@@ -129,24 +129,10 @@ static void answer_health_check(struct socket *socket, struct str message)
 
 void shop_reveal(struct submission *effect)
 {
-	if (!effect->is_revealed && !(contract.file & VERSION_1))
+	if (!effect->is_revealed)
 		effect->recovered = moment();
 	effect->is_revealed = true;
 	effect->revealed = effect->revealed ? effect->revealed : now();
-}
-
-/* Version 1 can have left two open writes of one key, and either can be given the hit. */
-static void reveal_hit(const struct submission *found)
-{
-	for_each_submission (each) {
-		bool shares_hit = each->arrivals &&
-				  each->some_file & found->some_file & VERSION_1 &&
-				  each->content[IN_ITEM] == found->content[IN_ITEM] &&
-				  each->content[IN_PATH] == found->content[IN_PATH];
-
-		if (each == found || shares_hit)
-			shop_reveal(each);
-	}
 }
 
 static bool is_search_for(const struct submission *write, struct str message)
@@ -220,7 +206,7 @@ static void search(struct socket *socket, struct str message)
 	      found ? text_of("#%d", found->number).at : "absent");
 	count(found ? "probe: found" : "probe: absent");
 	if (found)
-		reveal_hit(found);
+		shop_reveal(found);
 	if (sent && is_rewritten(sent)) {
 		count("search: misses a rewritten item");
 		note_doubt(sent);

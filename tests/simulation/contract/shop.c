@@ -1,5 +1,5 @@
 /*
- * The upstream of the version 2 actions: an HTTP API, a remote MCP server or a local one. It
+ * The upstream of the contract actions: an HTTP API, a remote MCP server or a local one. It
  * executes whatever it gets, up to PROBE_SETTLE_MS later. Each response names its request.
  */
 #include "contract.h"
@@ -89,11 +89,6 @@ static void send_error(const struct order *order, int status, const char *state)
 			    .at);
 }
 
-static bool uses_ok_false(const struct order *order)
-{
-	return world.script->lines->option[OK_FALSE] && !(order->request->some_file & VERSION_1);
-}
-
 static void send_ok_false(const struct order *order, const char *cause)
 {
 	trace("upstream", "returns 200 ok: false with %s for #%d", cause, order->request->number);
@@ -109,10 +104,10 @@ static void send_unclear(const struct order *order, int choice)
 	static const int statuses[] = {200, 500, 502, 503};
 	static const char *const causes[] = {"\"status\":504", "\"error\":\"gateway_timeout\"",
 					     "\"error\":{\"code\":\"internal_error\"}"};
-	bool lacks_condition = order->request->some_file & (VERSION_1 | KEYED);
+	bool lacks_condition = order->request->some_file & KEYED;
 	int status = lacks_condition ? 500 : statuses[choice % COUNT_OF(statuses)];
 
-	if (uses_ok_false(order) && choice != 1) {
+	if (world.script->lines->option[OK_FALSE] && choice != 1) {
 		count("upstream: reports a fault with ok: false");
 		send_ok_false(order, causes[order->request->number % COUNT_OF(causes)]);
 	} else {
@@ -126,7 +121,7 @@ static void send_decline(const struct order *order)
 {
 	bool has_status = order->fault[FORBIDDEN] == 1;
 
-	if (!has_status && uses_ok_false(order))
+	if (!has_status && world.script->lines->option[OK_FALSE])
 		send_ok_false(order, "\"error\":\"invalid_timeout\"");
 	else
 		send_error(order, has_status || contract.file & KEYED ? 402 : 200, "declined");

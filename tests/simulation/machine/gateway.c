@@ -20,8 +20,7 @@ static struct {
 	struct mcp_service mcp;
 	struct proxy_runs runs;
 	struct central central;
-	bool is_edited; /* the file that it is loading */
-} * process;		/* NULL while it is down */
+} * process; /* NULL while it is down */
 static struct gateway_setup current;
 static struct str refusal_text;
 static struct api_key {
@@ -83,21 +82,11 @@ void gateway_set_up(const struct gateway_setup *setup)
 	settings_use(setup->configuration);
 }
 
-static bool reload_edited(void)
-{
-	bool is_loaded;
-
-	process->is_edited = true;
-	is_loaded = gate_reload(&process->gate);
-	process->is_edited = false;
-	return is_loaded;
-}
-
 bool gateway_reload(const char *configuration)
 {
 	settings_use(configuration);
 	refusal_text = STR("");
-	return reload_edited();
+	return gate_reload(&process->gate);
 }
 
 /* Does what `config accept` does for the last refusal, and returns the path of its file. */
@@ -112,34 +101,14 @@ static const char *accept_refusal(void)
 	return path.at;
 }
 
-/* Version 1 can store a write of another risk between a refusal and its acceptance. */
-enum { ACCEPTANCES_MAX = 3 };
-
-/* Does the operator accept the last refusal at once? */
-static bool accepts_refusal(void)
-{
-	if (!str_contains(refusal_text, STR("confirm the move")))
-		return !process->is_edited && current.accepts_risk && current.accepts_risk();
-	current.check_move();
-	return true;
-}
-
 WRAPPED(changes_load);
 int __wrap_changes_load(struct gate *gate, struct settings *settings, const char *file, char *why,
 			size_t why_size)
 {
 	int r = __real_changes_load(gate, settings, file, why, why_size);
 
-	for (int i = 0; r != 0; i++) {
-		const char *path;
-
+	if (r != 0)
 		refusal_text = text_of("%s", why);
-		if (i == ACCEPTANCES_MAX || !accepts_refusal())
-			break;
-		path = accept_refusal();
-		r = __real_changes_load(gate, settings, file, why, why_size);
-		remove(path);
-	}
 	return r;
 }
 
@@ -151,7 +120,7 @@ struct str gateway_refusal(void)
 bool gateway_reload_accepted(void)
 {
 	const char *path = accept_refusal();
-	bool is_loaded = reload_edited();
+	bool is_loaded = gate_reload(&process->gate);
 
 	remove(path);
 	return is_loaded;

@@ -67,11 +67,9 @@ struct socket {
 
 	struct str input; /* unread */
 	bool has_eof;
-	int error;		       /* as in SO_ERROR */
-	int unacknowledged;	       /* bytes that it wrote */
-	int64_t ack_delay, down_until; /* of its input */
-	struct str delayed;	       /* input that waits for the link */
-	int files[SOCKET_FILES_MAX];   /* descriptors that came with the input */
+	int error;		     /* as in SO_ERROR */
+	int unacknowledged;	     /* bytes that it wrote */
+	int files[SOCKET_FILES_MAX]; /* descriptors that came with the input */
 	int file_count;
 };
 
@@ -129,10 +127,8 @@ void report_wrong_lookup(const char *scan);
 void store_poll(void);
 /* The claims submitted in the last second that had any. */
 int store_claim_rate(void);
-void store_begin_history(int receipt_delay_ms, bool is_server);
+void store_begin_history(bool is_server);
 void store_crash(void);
-/* Since when has some delivery been unrecorded? INT64_MAX: all are recorded. */
-int64_t store_unsaved_receipts_since(void);
 
 /* traps.c: a trap is a fault that waits for the gateway to reach a certain point. */
 
@@ -155,7 +151,6 @@ int64_t trap_spring(enum trap trap);
 int64_t traps_active_until(void);
 int64_t trap_active_until(enum trap trap);
 /* INT64_MAX: it is not active. */
-int64_t trap_active_since(enum trap trap, int64_t at);
 bool trap_sprang_between(enum trap trap, int64_t from, int64_t until);
 
 /* gateway.c */
@@ -167,8 +162,6 @@ struct gateway_setup {
 	const char *configuration;
 	bool (*accept)(struct socket *socket); /* gets upstream connections */
 	bool purges;			       /* which costs a transaction each second */
-	bool (*accepts_risk)(void); /* of a file that a start or a new run loads; or NULL */
-	void (*check_move)(void);   /* before the operator confirms a move from version 1 */
 };
 
 /* Creates the data directory below the working directory. */

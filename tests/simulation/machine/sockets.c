@@ -54,48 +54,17 @@ static void notify(void *argument)
 		socket->on_ready(socket);
 }
 
-static void acknowledge(void *argument)
-{
-	struct socket *writer = argument;
-
-	writer->unacknowledged = 0;
-}
-
-static void retransmit(void *argument)
-{
-	struct socket *writer = argument;
-
-	writer->unacknowledged = 0;
-	socket_write(writer, writer->peer->delayed);
-	writer->peer->delayed = STR("");
-}
-
-static void shut_down(void *socket)
-{
-	socket_shutdown(socket);
-}
-
 int socket_write(struct socket *socket, struct str bytes)
 {
 	struct socket *peer = socket->peer;
 	char *joined;
 
-	if (now() < peer->down_until) {
-		peer->delayed = text_of("%.*s%.*s", STR_ARG(peer->delayed), STR_ARG(bytes));
-		socket->unacknowledged += (int)bytes.len;
-		event_within(peer->down_until - now(), retransmit, socket);
-		return (int)bytes.len;
-	}
 	if (!peer->holders) {
 		if (socket->is_pipe || socket->error || socket->unacknowledged)
 			return -EPIPE;
 		socket->error = EPIPE;
 		socket->unacknowledged = (int)bytes.len;
 		return (int)bytes.len;
-	}
-	if (peer->ack_delay) {
-		socket->unacknowledged += (int)bytes.len;
-		event_after(peer->ack_delay, acknowledge, socket);
 	}
 	trace_bytes(bytes);
 	joined = scratch(peer->input.len + bytes.len);
@@ -133,10 +102,6 @@ bool socket_is_readable(const struct socket *socket)
 
 void socket_shutdown(struct socket *socket)
 {
-	if (now() < socket->down_until) {
-		event_after(socket->down_until - now() + 1, shut_down, socket);
-		return;
-	}
 	socket->peer->has_eof = true;
 	event_within(jitter(), notify, socket->peer);
 }

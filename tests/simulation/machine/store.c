@@ -24,18 +24,14 @@ static struct store_thread {
 	struct engine_kind trapped;
 	int64_t busy_until;
 	bool is_for_request; /* the transaction is more than housekeeping */
-	int receipts;	     /* that are submitted, and not known to be stored */
-	int64_t receipts_since;
-	int64_t second; /* in which the last claim was submitted */
-	int claims;	/* in that second */
+	int64_t second;	     /* in which the last claim was submitted */
+	int claims;	     /* in that second */
 } thread;
-static int64_t receipt_delay;
 static bool has_server;
-static bool has_definitions; /* of keys, which only a version 2 file stores */
+static bool has_definitions; /* of keys */
 
-void store_begin_history(int receipt_delay_ms, bool is_server)
+void store_begin_history(bool is_server)
 {
-	receipt_delay = (int64_t)receipt_delay_ms * MS;
 	has_server = is_server;
 	has_definitions = false;
 }
@@ -63,10 +59,8 @@ void store_poll(void)
 
 static const char *name_of(const struct store_command *command)
 {
-	static const char *const names[] = {[STORE_CLAIM] = "claim",
-					    [STORE_SETTLE] = "outcome",
-					    [STORE_MOVE] = "state change",
-					    [STORE_DELIVERED] = "receipt"};
+	static const char *const names[] = {
+		[STORE_CLAIM] = "claim", [STORE_SETTLE] = "outcome", [STORE_MOVE] = "state change"};
 
 	return (int)command->kind < COUNT_OF(names) ? names[command->kind] : NULL;
 }
@@ -78,8 +72,7 @@ static bool is_locked(const struct store_command *command)
 	int64_t delay;
 
 	if (!detour->locked_until) {
-		delay = trap_spring(TRAP_LOCKED_COMMAND) +
-			(command->kind == STORE_DELIVERED ? receipt_delay : 0);
+		delay = trap_spring(TRAP_LOCKED_COMMAND);
 		detour->locked_until = now() + delay;
 		if (delay)
 			trace("store", "lets other commands pass one %s for %d ms",
@@ -138,29 +131,11 @@ int __wrap_committer_start(struct engine *engine, const struct env *env, struct 
 	return 0;
 }
 
-static bool is_read_receipt(const struct store_command *command)
-{
-	return command->kind == STORE_DELIVERED && command->receipt.kind == STORE_RECEIPT_READ;
-}
-
-/* A stalled thread submits its receipt in its next turn, just after the stall. */
-static int64_t unsubmitted_since(void)
-{
-	return trap_active_since(TRAP_STALL_AFTER_WRITE, now() - 3 * MS);
-}
-
-int64_t store_unsaved_receipts_since(void)
-{
-	return thread.receipts ? MIN(thread.receipts_since, unsubmitted_since())
-			       : unsubmitted_since();
-}
-
 static void deliver(void *argument)
 {
 	struct detour *detour = argument;
 	struct store_command *command = detour->inbox.answered;
 
-	thread.receipts -= is_read_receipt(command) && command->result >= 0;
 	command->home = detour->home;
 	command->next = detour->home->answered;
 	detour->home->answered = command;
@@ -190,8 +165,6 @@ void __wrap_store_submit(struct store *store, struct store_command *command)
 		thread.claims = thread.second == now() / SECOND ? thread.claims + 1 : 1;
 		thread.second = now() / SECOND;
 	}
-	if (is_read_receipt(command) && command->result >= 0 && thread.receipts++ == 0)
-		thread.receipts_since = MIN(now(), unsubmitted_since());
 	if (command->done) {
 		struct detour *detour = scratch(sizeof(*detour));
 
@@ -218,7 +191,7 @@ void __wrap_gate_ask_now(struct store *store, struct store_command *command)
 {
 	struct store_inbox *inbox = scratch(sizeof(*inbox));
 
-	/* Each load reads them. An empty result takes no turn, so version 1 keeps its schedules. */
+	/* Each load reads them. An empty result takes no turn. */
 	has_definitions |= command->kind == STORE_KEEP && command->keep.definitions;
 	if (!has_definitions && command->kind == STORE_KEPT &&
 	    command->kept.kind == DOCUMENT_DEFINITION)

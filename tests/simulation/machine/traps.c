@@ -16,7 +16,7 @@ static const char *const descriptions[TRAP_COUNT] = {
 
 static struct {
 	int duration_ms, passes_to_skip;
-	int64_t sprang, ends; /* the last time */
+	int64_t ends; /* the last time */
 	int64_t springs[SPRINGS_MAX];
 	int spring_count;
 } traps[TRAP_COUNT];
@@ -42,17 +42,11 @@ int64_t trap_spring(enum trap trap)
 		return 0;
 	trace("fault", "%s (%d ms)", descriptions[trap], traps[trap].duration_ms);
 	traps[trap].duration_ms = 0;
-	traps[trap].sprang = now();
 	traps[trap].ends = now() + duration;
 	require(traps[trap].spring_count < SPRINGS_MAX);
 	traps[trap].springs[traps[trap].spring_count++] = now();
 	active_until = MAX(active_until, now() + duration);
 	return duration;
-}
-
-int64_t trap_active_since(enum trap trap, int64_t at)
-{
-	return at < traps[trap].ends ? traps[trap].sprang : INT64_MAX;
 }
 
 bool trap_sprang_between(enum trap trap, int64_t from, int64_t until)
