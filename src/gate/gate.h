@@ -202,8 +202,6 @@ struct gate {
 	unsigned worker_count;
 	atomic_bool has_warned_of_anonymous; /* that their responses are readable */
 	atomic_bool is_behind_proxy;	     /* a request had X-Forwarded-For */
-	atomic_int overdue_acks;     /* responses that count as missed, but may still arrive */
-	_Atomic int64_t late_ack_ms; /* monotonic: when the last of them did; or 0 */
 	_Atomic int64_t warned_routes[GATE_WARNED_ROUTES_MAX];	 /* see report/undeclared.h */
 	_Atomic int64_t warned_actions[GATE_WARNED_ACTIONS_MAX]; /* see searched_values.h */
 	atomic_bool is_draining;

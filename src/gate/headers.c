@@ -145,19 +145,3 @@ struct str headers_request_id(const struct exchange *exchange, const struct env 
 	hex_write(random, sizeof(random), text);
 	return str_of(text, 2 * sizeof(random));
 }
-
-struct str headers_client_address(const struct exchange *exchange, const struct settings *settings)
-{
-	const struct http_request *request = &exchange->request;
-	struct str address = str_from(exchange->peer), rest;
-
-	if (!headers_from_trusted_proxy(exchange, settings))
-		return address;
-	for (size_t i = 0; i < request->field_count; i++) {
-		rest = request->fields[i].value;
-		if (str_equal_nocase(request->fields[i].name, STR("X-Forwarded-For")))
-			while (str_split(&rest, ',', &address))
-				continue;
-	}
-	return str_trim(address);
-}

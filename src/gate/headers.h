@@ -40,7 +40,4 @@ struct str headers_value(const struct http_request *request, struct str name);
 /* Does the field ask the service to take the request for one with another method? */
 bool headers_is_override(const struct http_field *field);
 
-/* The client's address. Behind a trusted proxy, the one that it added. */
-struct str headers_client_address(const struct exchange *exchange, const struct settings *settings);
-
 #endif

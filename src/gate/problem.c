@@ -11,7 +11,7 @@
 
 #include <stdio.h>
 
-enum { MESSAGE_MAX = 8192, QUOTE_MAX = 400 };
+enum { MESSAGE_MAX = 8192 };
 enum { MESSAGE_FAULTS_MAX = 3 }; /* validation errors quoted in `message` */
 
 _Static_assert((int)PROBLEM_COUNT <= (int)METRICS_PROBLEMS, "every problem has its counter");

@@ -15,7 +15,6 @@
 
 enum { EXTRAS_MAX = 256, FULL_LOG_EVERY_MS = 1000 };
 
-static void on_close_delay(struct loop_timer *timer);
 static bool has_unread_request(const struct connection *connection);
 
 static void enter_idle(struct connection *connection)
@@ -36,7 +35,7 @@ static bool has_grace(const struct connection *connection)
 
 void connection_drain(struct connection *connection)
 {
-	if (has_grace(connection) || receipt_awaits_ack(connection))
+	if (has_grace(connection))
 		connection_set_deadline(connection, connection->has_answered
 							    ? DRAIN_NEXT_REQUEST_MS
 							    : DRAIN_FIRST_REQUEST_MS);
@@ -85,8 +84,6 @@ static struct connection *connection_new(struct server *server)
 	list_init(&connection->link);
 	list_init(&connection->extra_link);
 	loop_task_init(&connection->pump, connection_pump_now);
-	loop_timer_init(&connection->close_delay, on_close_delay);
-	loop_timer_init(&connection->ack_poll, receipt_poll_ack);
 	buf_init(&connection->in, server->limits.head.head_bytes + CONNECTION_IN_MAX);
 	buf_init(&connection->out, SIZE_MAX / 2);
 	buf_init(&connection->flying, SIZE_MAX / 2);
@@ -184,8 +181,7 @@ static void displace_idle(struct server *server)
 {
 	list_for_each_entry (struct connection, each, &server->connections, link) {
 		if (each->phase != PHASE_CLOSED && !each->exchange && each->deadline_ms &&
-		    !has_unread_request(each) && !connection_left_to_take(each) &&
-		    !receipt_awaits_ack(each)) {
+		    !has_unread_request(each) && !connection_left_to_take(each)) {
 			log_full(server, each->peer);
 			connection_close(each);
 			return;
@@ -232,9 +228,6 @@ static void end_connection(struct connection *connection, bool with_reset)
 
 	if (connection->phase == PHASE_CLOSED)
 		return;
-	/* Otherwise the kernel could still deliver a response that counts as missed. */
-	with_reset |= connection->watch && connection->watch->is_overdue;
-	receipt_note_close(connection);
 	if (connection->adoption && connection->tls)
 		connection->adoption->tls_ending =
 			tls_ending_of(connection->tls,
@@ -249,7 +242,6 @@ static void end_connection(struct connection *connection, bool with_reset)
 	if (adoption_is_remote(connection->adoption))
 		connection->server->remote_count--;
 	loop_task_cancel(&connection->pump);
-	loop_timer_cancel(&connection->close_delay);
 	if (!with_reset || uv_tcp_close_reset(&connection->tcp, (uv_close_cb)free_connection) != 0)
 		uv_close((uv_handle_t *)&connection->tcp, free_connection);
 	if (exchange)
@@ -293,38 +285,6 @@ static void end_output(struct connection *connection)
 	connection_start_reading(connection);
 }
 
-void connection_end_close_delay(struct connection *connection)
-{
-	if (connection->phase != PHASE_LINGER || !connection->tls || !connection->watch)
-		return;
-	loop_timer_cancel(&connection->close_delay);
-	receipt_note_close(connection);
-	end_output(connection);
-}
-
-static void on_close_delay(struct loop_timer *timer)
-{
-	struct connection *connection = list_entry(timer, struct connection, close_delay);
-	int64_t delay_ms = receipt_close_delay_ms(connection);
-
-	if (delay_ms)
-		loop_timer_start(connection->loop, timer, delay_ms);
-	else
-		connection_end_close_delay(connection);
-}
-
-static void linger(struct connection *connection)
-{
-	if (!connection->tls || !connection->watch) {
-		end_output(connection);
-		return;
-	}
-	connection->phase = PHASE_LINGER;
-	connection->deadline_ms = 0;
-	loop_timer_start(connection->loop, &connection->close_delay, 1);
-	connection_start_reading(connection);
-}
-
 void connection_answered(struct connection *connection)
 {
 	connection->exchange = NULL;
@@ -336,7 +296,7 @@ void connection_answered(struct connection *connection)
 	connection->is_last |= connection->server->is_draining && !has_grace(connection);
 	if (connection->is_last) {
 		if (connection_backlog(connection) == 0) {
-			linger(connection);
+			end_output(connection);
 			return;
 		}
 		connection->phase = PHASE_ANSWER;
@@ -398,7 +358,7 @@ void connection_sweep(struct connection *connection, int64_t now_ms)
 	size_t left;
 
 	if (!connection->deadline_ms || now_ms < connection->deadline_ms ||
-	    connection->phase == PHASE_CLOSED || receipt_awaits_ack(connection))
+	    connection->phase == PHASE_CLOSED)
 		return;
 	if (connection->server->is_draining && has_unread_request(connection))
 		return;

@@ -66,9 +66,6 @@ struct connection {
 	uv_write_t write;
 	bool is_writing;   /* a flight is under way */
 	size_t queue_seen; /* bytes the client had not taken when that was last looked at */
-	struct receipt_watch *watch;   /* of the last response; or NULL */
-	struct loop_timer close_delay; /* of the TLS closure alert, while there is a watch */
-	struct loop_timer ack_poll;    /* runs while the watched response is unacknowledged */
 };
 
 /* connection.c: its life. */
@@ -81,9 +78,6 @@ void connection_answered(struct connection *connection);
 
 /* For an idle connection of a draining server: closes it, unless a request may be on its way. */
 void connection_drain(struct connection *connection);
-
-/* Sends the TLS closure alert now, if it is being delayed. May close the connection. */
-void connection_end_close_delay(struct connection *connection);
 
 /* Close now; the exchange at work, if any, loses its client. */
 void connection_close(struct connection *connection);

@@ -101,7 +101,6 @@ static void pump_head(struct connection *connection, struct str *input)
 	if (!input->len)
 		return;
 	if (connection->phase == PHASE_IDLE) {
-		receipt_note_next_request(connection);
 		connection->phase = PHASE_HEAD;
 		connection_set_deadline(connection, connection->server->limits.head_timeout_ms);
 	}

@@ -29,9 +29,7 @@ static void on_eof(struct connection *connection)
 	bool may_be_whole = connection->phase == PHASE_BODY && connection->in.len;
 
 	connection->has_eof = true;
-	receipt_note_left(connection->exchange);
 	stop_reading(connection);
-	connection_end_close_delay(connection);
 	if ((connection->phase != PHASE_ANSWER && !may_be_whole) ||
 	    (connection->exchange && connection->exchange->ends_on_eof))
 		connection_close(connection);

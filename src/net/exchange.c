@@ -290,7 +290,6 @@ static void tell_finished(struct loop_task *task)
 	struct exchange *exchange = list_entry(task, struct exchange, finish);
 	struct connection *connection = exchange->connection;
 
-	receipt_note_sent(exchange);
 	if (connection) {
 		/* The body may have turned bad, or not have ended, since the head was written. */
 		connection->is_last |= !may_persist(exchange);
@@ -332,7 +331,6 @@ void exchange_on_gone(struct exchange *exchange)
 {
 	exchange->connection = NULL;
 	exchange->is_gone = true;
-	receipt_note_left(exchange);
 	if (exchange->body_mode == BODY_COLLECT || exchange->body_mode == BODY_STREAM)
 		exchange_break_body(exchange, &client_left);
 	if (!exchange->is_ended)

@@ -32,7 +32,6 @@
 
 struct exchange;
 struct connection;
-struct receipt_watch;
 struct server;
 struct tls_context;
 struct unmarking;
@@ -142,7 +141,6 @@ struct exchange {
 	const struct exchange_events *events;
 	void *owner;
 	struct body_check *body_check; /* or NULL */
-	struct receipt_watch *watch;   /* see receipt.h; or NULL */
 	struct unmarking *unmarking;   /* see gate/upstream/unmarking.h; or NULL */
 	size_t upstream; /* that its host leads to; 0, the default, unless it was intercepted */
 	struct str full_target; /* the target as it was sent */

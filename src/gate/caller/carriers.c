@@ -290,17 +290,12 @@ static bool status_may_renew(const struct settings *settings, const struct excha
 struct str carriers_renewal(const struct settings *settings,
 			    const struct settings_upstream *upstream, struct exchange *exchange)
 {
-	if (!upstream && !status_may_renew(settings, exchange))
-		return STR("");
-	return carriers_of(settings, upstream, exchange);
-}
-
-struct str carriers_of(const struct settings *settings, const struct settings_upstream *upstream,
-		       struct exchange *exchange)
-{
 	const struct http_request *request = &exchange->request;
 	struct str result = STR("");
 	struct buf lines;
+
+	if (!upstream && !status_may_renew(settings, exchange))
+		return STR("");
 
 	buf_init(&lines, RENEWAL_MAX);
 	for (size_t i = 0; i < request->field_count; i++) {

@@ -35,8 +35,4 @@ bool carrier_is_renewable(enum digest_format format, const struct settings *sett
 struct str carriers_renewal(const struct settings *settings,
 			    const struct settings_upstream *upstream, struct exchange *exchange);
 
-/* The same, even where the credential is the account. */
-struct str carriers_of(const struct settings *settings, const struct settings_upstream *upstream,
-		       struct exchange *exchange);
-
 #endif

@@ -141,23 +141,9 @@ static enum header_role role_in_force(const void *settings, struct header_name n
 	return header_is_ignored(settings, name) ? HEADER_IGNORED : header_role_of(settings, name);
 }
 
-static enum header_role role_as_stored(const void *settings, struct header_name name)
-{
-	return header_is_ignored(settings, name) ? HEADER_IGNORED
-						 : header_role_as_stored(settings, name);
-}
-
 static bool is_single_use(const void *settings, struct header_name name)
 {
 	return header_is_single_use(settings, name);
-}
-
-struct header_check header_check_as_stored(struct header_check check)
-{
-	if (check.role_of == role_in_force)
-		check.role_of = role_as_stored;
-	check.digests = check.former.len ? check.former : check.digests;
-	return check;
 }
 
 static enum header_role role_beside_sender(const void *settings, struct header_name name)

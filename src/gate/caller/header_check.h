@@ -59,9 +59,6 @@ const char *header_check_name(const struct header_difference *difference, struct
 const char *header_check_explain(const struct header_difference *difference,
 				 const char *consequence, struct arena *mem);
 
-/* The same check with the roles of release 0.3.0, to compute the request digests that it stored. */
-struct header_check header_check_as_stored(struct header_check check);
-
 /* A consequence for header_check_explain(). */
 #define HEADER_CHECK_NOT_SENT                                                                      \
 	"That write may have executed, so this one was not sent. Retry with the original "         \

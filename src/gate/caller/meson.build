@@ -1,7 +1,6 @@
 sources += files(
   'access.c',
   'account.c',
-  'body_fields.c',
   'caller.c',
   'caller_header.c',
   'caller_jwt.c',

@@ -78,26 +78,6 @@ bool key_is_field_name(struct str name, bool is_aws)
 	       (is_aws && name_has_ending(name, AWS_TOKEN_FIELDS));
 }
 
-struct str key_find_in_body(struct str body, struct str key, bool is_aws)
-{
-	enum { NAME_SIZE = 32 };
-
-	for (size_t at = 1; at < body.len; at++) {
-		struct str value = str_from_index(body, at);
-		struct str name =
-			str_from_index(str_of(body.at, at), at > NAME_SIZE ? at - NAME_SIZE : 0);
-
-		if (body.at[at - 1] != '"' && body.at[at - 1] != '=')
-			continue;
-		value = str_cut(value, sizeof(HYPHENATED));
-		value.len = str_find(value, body.at[at - 1] == '"' ? '"' : '&');
-		if (key_is_uuid(value) &&
-		    (str_equal(value, key) || key_is_field_name(name, is_aws)))
-			return value;
-	}
-	return STR("");
-}
-
 bool key_is_hex(struct str key)
 {
 	return key.len == UUID_DIGITS &&

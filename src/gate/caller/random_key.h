@@ -46,7 +46,4 @@ bool key_has_random_uuid(struct str key);
 /* Does a field of this name hold an idempotency key? */
 bool key_is_field_name(struct str name, bool is_aws);
 
-/* The random UUID in a JSON or form field that holds `key` or is named as a key; or empty. */
-struct str key_find_in_body(struct str body, struct str key, bool is_aws);
-
 #endif

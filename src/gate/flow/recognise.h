@@ -13,9 +13,6 @@ bool recognise_adopt_fingerprint(struct request *request);
 /* The fingerprint that it would have with this body. Returns as fingerprint_of() does. */
 int recognise_with_body(struct request *request, struct str body, struct hash *out);
 
-/* Its fingerprint without a realm, as release 0.3.0 made it. Not 0 on failure. */
-int recognise_plain_fingerprint(const struct request *request, struct hash *out);
-
 /* Would the request have the operation's fingerprint under its account and declaration? */
 bool recognise_has_content_of(struct request *request, const struct store_operation *operation);
 

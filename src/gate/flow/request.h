@@ -172,9 +172,6 @@ enum step request_ask(struct request *request);
  */
 bool step_pause_awaits_store(struct request *request);
 
-/* For ask.done, if the request is its owner: wakes the flow. */
-void request_on_asked(struct ask *ask);
-
 /* The lines of the request as they go upstream, made once. Spoiled ones are no lines at all. */
 const struct buf *request_lines(struct request *request);
 

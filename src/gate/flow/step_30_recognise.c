@@ -227,7 +227,8 @@ bool recognise_has_content_of(struct request *request, const struct store_operat
 	       hash_equal(&fingerprint, &operation->fingerprint);
 }
 
-int recognise_plain_fingerprint(const struct request *request, struct hash *out)
+/* Its fingerprint without a realm, as release 0.3.0 made it. Not 0 on failure. */
+static int recognise_plain_fingerprint(const struct request *request, struct hash *out)
 {
 	struct fingerprint_request facts;
 	int r;

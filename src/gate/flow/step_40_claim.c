@@ -90,10 +90,9 @@ static int plan_marker(struct request *request, struct recovery_record *pinned)
 	const struct marker_request sent = {request->input.target, buf_str(lines),
 					    request->input.body};
 
-	return lines->is_spoiled
-		       ? FAIL_MEMORY
-		       : marking_plan(request->policy.action, &sent, request->reading->body,
-				      request->command.claim.marker, request->mem, pinned);
+	return lines->is_spoiled ? FAIL_MEMORY
+				 : marking_plan(request->policy.action, &sent,
+						request->reading->body, request->mem, pinned);
 }
 
 /* Where the credential is the account, a retry with a new one is still the same request. */

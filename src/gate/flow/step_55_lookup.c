@@ -16,7 +16,7 @@ enum {
 	LOOKUP_MEMORY = LOOKUP_FIXED_MEMORY + 32 * ASK_ANSWER_MAX, /* the most json/ ever takes */
 };
 
-void request_on_asked(struct ask *ask)
+static void request_on_asked(struct ask *ask)
 {
 	flow_wake(ask->owner);
 }

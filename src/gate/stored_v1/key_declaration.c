@@ -3,20 +3,17 @@
 
 #include "base/hash.h"
 
-struct str key_declaration_operation(const struct key_declaration *it)
+/* The name of its operation on a shared endpoint; or empty. */
+static struct str key_declaration_operation(const struct key_declaration *it)
 {
-	if (it->pattern)
-		return str_from(strcmp(it->pattern->pattern, PATTERN_OPERATION) == 0
-					? pattern_glob(it->pattern->pattern)
-					: "");
 	return it->action->mutation.len ? it->action->mutation : it->action->operation;
 }
 
-/* A pattern counts the whole path, so only the parameters that an action leaves out differ. */
-uint64_t key_declaration_fields(const struct key_declaration *it)
+/* Equal for declarations that give a request the same key. 0: it has no `by`. */
+static uint64_t key_declaration_fields(const struct key_declaration *it)
 {
-	const struct rule_unique *unique = key_declaration_rule(it);
-	uint64_t sum = UINT64_C(1) << (it->pattern ? 0 : it->action->route.parameter_count);
+	const struct rule_unique *unique = &it->action->unique;
+	uint64_t sum = UINT64_C(1) << it->action->route.parameter_count;
 
 	for (size_t i = 0; i < unique->count; i++) {
 		struct str pointer = unique->by[i].pointer;
@@ -33,7 +30,7 @@ uint64_t key_declaration_fields(const struct key_declaration *it)
 
 int64_t key_declaration_term(const struct key_declaration *it)
 {
-	struct hasher hasher = hasher_of(it->pattern ? it->pattern->text : it->action->name);
+	struct hasher hasher = hasher_of(it->action->name);
 
 	hasher_add_part(&hasher, key_declaration_operation(it));
 	hasher_add_part(&hasher, it->upstream ? upstream_first_url(it->upstream)->text : STR(""));

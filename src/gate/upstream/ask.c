@@ -7,7 +7,6 @@
 #include "gate/upstream/ask.h"
 
 #include "core/graphql_mutation.h"
-#include "core/rules/resemblance.h"
 #include "core/rules/reshape.h"
 #include "gate/gate.h"
 #include "gate/upstream/ask_command.h"
@@ -191,8 +190,6 @@ int ask_read_request(const struct policy *policy, const struct store_request *re
 
 static int64_t sent_ms_of(const struct ask *ask)
 {
-	if (ask->task_items)
-		return ask->task_items->since_ms;
 	return ask->operation && ask->operation->sent_ms
 		       ? ask->operation->sent_ms - ask->clock_lost_ms
 		       : 0;
@@ -356,27 +353,6 @@ static enum inquiry_verdict judge(struct ask *ask, struct inquiry_input input,
 		    mutation.name.len ? json_member(reading.body, STR("query")) : NULL);
 }
 
-enum inquiry_verdict ask_recover(struct ask *ask, struct str item, const struct json_value *body)
-{
-	const struct json_value *hit = response_json(STR(""), item, ask->mem, NULL);
-	struct inquiry_input input = input_of(ask, STR(""), 0);
-	struct graphql_mutation mutation = {0};
-	struct inquiry_result result = {0};
-
-	if (!hit || (input.action->mutation.len &&
-		     (!body || graphql_find_mutation(body, ask->mem, &mutation) != 0)))
-		return INQUIRY_DOUBT;
-	input.request = mutation.arguments ? mutation.arguments : body;
-	if (ask->marked_text.len &&
-	    !resemblance_is_original(&ask->inquiry->scan, &input, hit, ask->mem))
-		return INQUIRY_ABSENT;
-	result.found = reshape_hit(ask->inquiry, hit, input.request, ask->mem);
-	if (!result.found || json_canonical_str(result.found, ask->mem, &result.body) != 0)
-		return INQUIRY_DOUBT;
-	return keep(ask, &result, mutation.alias,
-		    mutation.name.len ? json_member(body, STR("query")) : NULL);
-}
-
 static bool prepare(struct ask *ask)
 {
 	const char *obstacle = ask_page_prepare(ask);
@@ -406,7 +382,6 @@ static void judge_page(struct ask *ask, struct inquiry_input input, struct fresh
 bool ask_rewind(struct ask *ask)
 {
 	scan_start(&ask->scan, ask->inquiry, sent_ms_of(ask), ask->mem);
-	ask->scan.task_items = ask->task_items;
 	return prepare(ask);
 }
 
@@ -456,7 +431,7 @@ static bool recall_marker(struct ask *ask)
 
 	if (is_marked ? marking_recall(ask->operation, &ask->request, ask->mem, &ask->marker,
 				       &ask->marked_text)
-		      : !ask->inquiry->scan.is_declared || ask->task_items)
+		      : !ask->inquiry->scan.is_declared)
 		return true;
 	ask->verdict = doubt(ask, "the operation's marker could not be read");
 	return false;

@@ -37,12 +37,11 @@ struct ask {
 	struct store_request request; /* that it is about; hits are compared with its body */
 	struct str token;	      /* that request's idempotency key; or empty */
 	const struct store_operation *operation; /* of a probe; else NULL */
-	struct task_items *task_items; /* for a scan to collect, without an operation; or NULL */
-	int64_t clock_lost_ms;	       /* by which our clock was set back since its first attempt */
-	int64_t earliest_ms;	       /* see struct inquiry_input */
-	struct arena *mem;	       /* for what is found */
-	uint64_t account;	       /* see struct call */
-	struct other_results *others;  /* see other_results.h; or NULL */
+	int64_t clock_lost_ms;	      /* by which our clock was set back since its first attempt */
+	int64_t earliest_ms;	      /* see struct inquiry_input */
+	struct arena *mem;	      /* for what is found */
+	uint64_t account;	      /* see struct call */
+	struct other_results *others; /* see other_results.h; or NULL */
 	void *owner;
 	void (*done)(struct ask *ask); /* once, never inside ask_start() */
 
@@ -124,12 +123,6 @@ void ask_doubt(struct ask *ask, const char *before, struct str field, const char
 
 /* Make it inconclusive because the response is too old. */
 void ask_doubt_age(struct ask *ask);
-
-/*
- * Set the outputs as if a probe for the request with this body had found `item`. Absent:
- * ask->marked_text is set and the item does not resemble that request. Doubt: it is too large.
- */
-enum inquiry_verdict ask_recover(struct ask *ask, struct str item, const struct json_value *body);
 
 /* Parse a stored request of the policy's action. 0, or as fingerprint_of(). */
 int ask_read_request(const struct policy *policy, const struct store_request *request,

@@ -10,7 +10,7 @@
 #include "core/rules/signed_request.h"
 
 int marking_plan(const struct action *action, const struct marker_request *request,
-		 const struct json_value *parsed, struct str of_task, struct arena *mem,
+		 const struct json_value *parsed, struct arena *mem,
 		 struct recovery_record *recovery)
 {
 	struct request_marker marker = {.rule = action->marker};
@@ -31,8 +31,7 @@ int marking_plan(const struct action *action, const struct marker_request *reque
 	else if (!action->mutation.len || marker.rule.place == MARKER_IN_QUERY ||
 		 request_marker_aim_at_variables(&marker.rule, parsed, &scratch))
 		result = request_marker_insert(&marker, request, &scratch);
-	request_marker_write(&marker.rule, of_task.len ? of_task : result.adopted, of_task.len > 0,
-			     &scratch, &stored);
+	request_marker_write(&marker.rule, result.adopted, false, &scratch, &stored);
 	if (result.obstacle)
 		recovery->unmarked = str_from(result.obstacle);
 	else if (marker.value.len && !stored.is_spoiled)
@@ -70,8 +69,9 @@ bool marking_apply(struct forward *forward)
 	return true;
 }
 
-struct str marking_text(const struct request_marker *marker, const struct store_request *request,
-			struct arena *mem)
+/* The string in which the request would carry the marker, in `mem`; empty if it cannot. */
+static struct str marking_text(const struct request_marker *marker,
+			       const struct store_request *request, struct arena *mem)
 {
 	const struct marker_request sent = {request->target, request->headers, request->body};
 	struct marker_result result = request_marker_insert(marker, &sent, mem);

@@ -8,11 +8,10 @@
 
 /*
  * Set recovery->marker, or recovery->unmarked if the request cannot carry the action's marker. The
- * texts live in `mem`. `parsed` is the body, which only a GraphQL mutation needs. `of_task` is the
- * value to use, which must fit; or empty. 0, FAIL_MEMORY.
+ * texts live in `mem`. `parsed` is the body, which only a GraphQL mutation needs.  0, FAIL_MEMORY.
  */
 int marking_plan(const struct action *action, const struct marker_request *request,
-		 const struct json_value *parsed, struct str of_task, struct arena *mem,
+		 const struct json_value *parsed, struct arena *mem,
 		 struct recovery_record *recovery);
 
 /*
@@ -27,9 +26,5 @@ bool marking_apply(struct forward *forward);
  */
 bool marking_recall(const struct store_operation *operation, const struct store_request *request,
 		    struct arena *mem, struct request_marker *out_marker, struct str *out_text);
-
-/* The string in which the request would carry the marker, in `mem`; empty if it cannot. */
-struct str marking_text(const struct request_marker *marker, const struct store_request *request,
-			struct arena *mem);
 
 #endif

@@ -5,7 +5,6 @@
  * from itself, and always differs once the value of a compared name changes.
  */
 #include "base/err.h"
-#include "gate/caller/body_fields.h"
 #include "gate/caller/header_roles.h"
 #include "gate/caller/random_key.h"
 
@@ -43,8 +42,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 	size_t count = read_values(text, values);
 	struct arena mem;
 
-	body_has_credential(text, STR(""));
-	require(key_find_in_body(text, STR(""), true).len == 0 || key_has_random_uuid(text));
 	require(!key_is_random(&(struct keyed_request){
 		.key = str_cut(text, 36), .key_header = STR("Key"), .body = text}));
 	arena_init(&mem, 4 * size + (size_t)1024 * 1024);

@@ -4,7 +4,6 @@ foreach file : [
     'background/test_plan_undeclared.c',
     'background/test_steps.c',
     'caller/test_account.c',
-    'caller/test_body_fields.c',
     'caller/test_name_cache.c',
     'caller/test_sender.c',
     'flow/test_face.c',

@@ -11,7 +11,8 @@
 #include "core/name.h"
 #include "json/json.h"
 
-bool action_intent_add_headers(const struct request *request, struct hasher *hasher)
+/* Adds the headers that the action selects, if `hasher` is given. True: one is a CSRF token. */
+static bool action_intent_add_headers(const struct request *request, struct hasher *hasher)
 {
 	const struct action *action = request->policy.action;
 	bool has_token = false;
@@ -41,18 +42,17 @@ static bool is_form(struct str content_type)
 	       media_type_kind(&media_type) == BODY_FORM;
 }
 
-bool action_intent_uses_fields(const struct request *request)
+static bool action_intent_uses_fields(const struct request *request)
 {
 	const struct action *action = request->policy.action;
 
 	return action && action->has_fields && !action->mutation.len && request->reading->command;
 }
 
-struct intent_request request_as_sent(const struct request *request, struct str target)
+static struct intent_request request_as_sent(const struct request *request)
 {
 	return (struct intent_request){
 		.method = request->input.method,
-		.target = target,
 		.content_type = request_header(request, STR("Content-Type")),
 		.content_encoding = request_header(request, STR("Content-Encoding")),
 		.body = request->input.body,
@@ -60,8 +60,9 @@ struct intent_request request_as_sent(const struct request *request, struct str 
 	};
 }
 
-int action_intent_of(const struct request *request, struct intent_request sent,
-		     struct intent *out_intent)
+/* intent_of(), with the action's fields in place of the body if it is compared by those. */
+static int action_intent_of(const struct request *request, struct intent_request sent,
+			    struct intent *out_intent)
 {
 	struct arena mem;
 	struct buf text;
@@ -86,7 +87,7 @@ int action_intent_of(const struct request *request, struct intent_request sent,
 int action_intent_digest(const struct request *request, struct str query, struct hash *out_digest)
 {
 	bool selects_token = action_intent_add_headers(request, NULL);
-	struct intent_request sent = request_as_sent(request, STR(""));
+	struct intent_request sent = request_as_sent(request);
 	struct intent intent;
 	struct hasher hasher;
 

@@ -306,9 +306,6 @@ int changes_load(struct gate *gate, struct settings *settings, const char *file,
 			r = STORE_LOST;
 		for (int i = 0; r == STORE_LOST && i < PASSES_MAX; i++)
 			r = make_pass(load, why, why_size);
-		if (r == 0 && !gate->overrides.is_background && file == gate->config_file &&
-		    !settings_is_version_2(settings))
-			load_warn_of_freed_keys(load);
 		if (r == 0 && file && settings_is_version_2(settings))
 			load_warn_of_dropped_hosts(load, file);
 		if (r == 0 && file)

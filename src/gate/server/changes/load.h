@@ -86,9 +86,6 @@ void load_warn_of_dropped_hosts(struct load *load, const char *file);
 /* renamed_caps.c: a failure loses only the warning. */
 void load_warn_of_renamed_caps(struct load *load, const char *file);
 
-/* freed.c: for a version 1 file of `serve`. A failure loses only the warning. */
-void load_warn_of_freed_keys(struct load *load);
-
 /* stored_v1/survey.c */
 void load_survey_version_1(struct load *load);
 

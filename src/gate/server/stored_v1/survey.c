@@ -174,7 +174,7 @@ static bool has_declaration_term(const struct load *load, const struct recovery 
 {
 	const struct settings_upstream *upstream = &load->settings->upstreams[it->action->upstream];
 	struct action old = *it->action;
-	const struct key_declaration declaration = {NULL, &old, old.tool.len ? NULL : upstream};
+	const struct key_declaration declaration = {&old, old.tool.len ? NULL : upstream};
 	int64_t term, exact;
 
 	old.name = it->old.name;
