@@ -115,6 +115,11 @@ static void found(struct store_command *command)
 
 	if (api_operation_failed(call))
 		return;
+	if (!frees_key && api_text(call, "allows").len) {
+		api_problem(call, PROBLEM_NOT_REPEATABLE,
+			    "The operation blocks no different write.");
+		return;
+	}
 	if (!frees_key && why_not(command)) {
 		api_problem(call, PROBLEM_NOT_REPEATABLE, why_not(command));
 		return;
@@ -141,10 +146,14 @@ static void found(struct store_command *command)
 void api_permit_repeat(struct api_call *call)
 {
 	const struct json_value *free_key = json_member(call->body, STR("free_key"));
+	struct str allows = api_text(call, "allows");
 	struct operation_id id;
 
 	if (api_text(call, "why").len > WHY_MAX)
 		api_problem(call, PROBLEM_BODY_MALFORMED, "\"why\" must be at most 2000 bytes.");
+	else if (allows.len && !str_equal(allows, STR("different")))
+		api_problem(call, PROBLEM_BODY_MALFORMED,
+			    "\"allows\" must be \"different\", or left out.");
 	else if (free_key && free_key->type != JSON_TRUE && free_key->type != JSON_FALSE)
 		api_problem(call, PROBLEM_BODY_MALFORMED, "\"free_key\" must be true or false.");
 	else if (api_operation_id(call, &id))

@@ -12,7 +12,8 @@
 
 static const struct api_member why[] = {{"why", true}, {0}};
 static const struct api_member cancel[] = {{"why", true}, {"no_retry", false}, {0}};
-static const struct api_member repeat[] = {{"why", true}, {"free_key", false}, {0}};
+static const struct api_member repeat[] = {
+	{"why", true}, {"allows", true}, {"free_key", false}, {0}};
 static const struct api_member snapshot[] = {{"step", true}, {0}};
 static const struct api_member sign_in[] = {{"key", true}, {"link", true}, {0}};
 static const struct api_member resolve[] = {

@@ -80,6 +80,20 @@ def test_only_an_operator_frees_a_key_under_serve(start_gate, plain):
     assert plain.effects() == 2
 
 
+def test_repeat_without_free_key_allows_nothing(start_gate, plain):
+    gate = start_gate(config=config(plain.url, version=2, actions={'pay': {**PAY, **INVOICE}}))
+    agent = {'Counterfoil-Key': gate.key('acme', 'bot')['key']}
+    for path in '/pay', '/notes':
+        gate.post(path, 'a', json={'invoice': 'A'}, headers=agent)
+    recorded, paid = (each['id'] for each in gate.operator('/api/operations').json()['operations'])
+    for operation, body, reason in [(paid, {}, '--free-key'), (paid, {'allows': 'different'}, 'no different write'),
+                                    (recorded, {}, 'stops no other write')]:
+        refused = gate.operator(f'/api/operations/{operation}/repeat', 'POST', body)
+        assert refused.status == 409 and reason in refused.json()['detail']
+    assert gate.post('/pay', 'b', json={'invoice': 'A'}, headers=agent).outcome == 'reused'
+    assert plain.effects() == 2
+
+
 def test_freed_tool_call_runs_again(shell):
     client = shell.connect('--name', 's', *shell.declare(mcp_servers={'s': {}}, actions={'pay': {
         'tool': 's/write', 'unique': PAY['unique'], **INVOICE}}))
