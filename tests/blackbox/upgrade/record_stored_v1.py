@@ -170,6 +170,7 @@ RECORDINGS = {
     # Tasks
     'run-task': Recording(KEYED, ('--task', 'billing')),
     'proxy-task': Recording(KEYED | API_KEYS, ('--task', 'billing')),
+    'proxy-task-unsent': Recording(KEYED | API_KEYS, ('--task', 'billing'), answered(429, 'k1'), 'queued'),
 
     # Finished writes that were matched by their content
     'serve-content': Recording(GENERATE, steps=paid()),

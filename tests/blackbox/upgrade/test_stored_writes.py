@@ -150,6 +150,14 @@ def test_task_needs_acceptance(site):
     assert not site.refusal(file)
 
 
+@pytest.mark.parametrize('name', ['proxy-task-unsent'])
+def test_unsent_write_leaves_its_task_when_it_is_sent(site):
+    begin(site, declared(site))
+    assert site.pay(key='k1') == 'sent'
+    begin(site, declared(site))
+    assert site.pay(key='k1') == 'replayed'
+
+
 # Finished writes that were matched by their content
 
 CONTENT = ['serve-content', 'proxy-content', 'run-content', 'run-content-file', 'run-guard', 'run-once',
@@ -164,6 +172,14 @@ def test_content_match_needs_acceptance(site):
     for _ in range(2):
         begin(site, KEYED)
         assert site.pay(key='') == 'sent'
+
+
+@pytest.mark.parametrize('name, seconds_later', [('serve-content', -30)])
+def test_acceptance_covers_a_write_that_is_dated_later(site):
+    accept(site.refusal(moved(site, KEYED)))
+    for _ in range(2):
+        begin(site, KEYED)
+    assert site.pay(key='') == 'sent'
 
 
 @pytest.mark.parametrize('name', ['wrapped-content-nameless'])
