@@ -32,11 +32,7 @@ static const char *authenticate(struct attach_listener *listener, struct attach_
 
 	if (!guest->hello.key[0]) {
 		guest->caller = (struct caller){.account = STR(ACCOUNT_LOCAL), .role = ROLE_AGENT};
-		if (settings_is_version_2(attach_settings_of(listener, guest)))
-			return NULL;
-		return attach_settings_of(listener, guest)->accounts.from == SETTINGS_ACCOUNTS_KEY
-			       ? "this gateway requires an API key; set COUNTERFOIL_KEY"
-			       : NULL;
+		return NULL;
 	}
 	if (callers_find(gate->callers, str_from(guest->hello.key), env_wall_ms(gate->env),
 			 &guest->mem, &guest->caller) == 0)
@@ -48,14 +44,11 @@ static const char *authenticate(struct attach_listener *listener, struct attach_
 	return "the API key in COUNTERFOIL_KEY is unknown, expired or revoked";
 }
 
-/* Without COUNTERFOIL_KEY, the run's requests may still carry a key of their own. */
 static void admit_run(struct attach_listener *listener, struct attach_guest *guest,
 		      struct attach_reply *reply)
 {
 	const char *why = authenticate(listener, guest);
 
-	if (!guest->hello.key[0])
-		why = NULL;
 	if (atomic_load(&listener->hub.session_count) >= ATTACH_SESSIONS_MAX)
 		why = "the gateway cannot take more runs; use another --data directory";
 	if (why)

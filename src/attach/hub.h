@@ -15,17 +15,14 @@ struct hub_report {
 	struct str run;
 	struct run_report *report;
 	struct run_counters *counters;
-	bool is_version_2; /* so it also counts the calls of a version 1 wrapper */
-	struct task_history *history;
-	struct task_scans *scans; /* NULL unless its task has a secret */
+	struct run_history *history;
 };
 
 struct attach_hub {
 	struct worker *worker;
-	char data[PATH_MAX];	    /* the canonical data directory */
-	atomic_uint session_count;  /* of runs and stdio clients */
-	struct list reports;	    /* on the worker */
-	struct call_traces *traces; /* of the MCP sessions */
+	char data[PATH_MAX];	   /* the canonical data directory */
+	atomic_uint session_count; /* of runs and stdio clients */
+	struct list reports;	   /* on the worker */
 
 	/* record.c, on the worker */
 	unsigned run_count;

@@ -12,12 +12,9 @@
 #include "base/file_owner.h"
 #include "base/shell_word.h"
 #include "config/mcp.h"
-#include "config/named.h"
 #include "config/project.h"
 #include "gate/project.h"
 #include "gate/server/realms.h"
-#include "gate/server/version_1/account_keys.h"
-#include "gate/server/version_1/key_changes.h"
 
 #include <fcntl.h>
 #include <stdlib.h>
@@ -48,14 +45,6 @@ static struct str server_to_add(const struct attach_hello *hello)
 	return hello->approve_patterns[0] ? str_from(hello->name) : STR("");
 }
 
-/* A command that names its file has checked these itself. */
-static bool has_version_1_option(const struct attach_hello *hello)
-{
-	return hello->only_patterns[0] || hello->guard_patterns[0] ||
-	       hello->repeatable_patterns[0] || hello->idempotent_patterns[0] ||
-	       hello->read_patterns[0] || hello->repeat_window_ms > 0 || hello->task.is_exact;
-}
-
 /* Reloads `serve` if the command needs that. NULL, or why it cannot take the command. */
 static const char *prepare_serve(struct gate *gate, const struct attach_hello *hello)
 {
@@ -69,9 +58,6 @@ static const char *prepare_serve(struct gate *gate, const struct attach_hello *h
 		wants_reload = true;
 	if (wants_reload && !gate_reload_with_server(gate, server))
 		return "cannot reload its configuration (see its log); correct the file";
-	if (settings_is_version_2(gate_settings(gate)) && !names_file(hello) &&
-	    has_version_1_option(hello))
-		return ATTACH_NEEDS_VERSION_1;
 	if (hello->upstream[0] && !has_upstream(gate_settings(gate), hello->upstream))
 		return "was not started with this --upstream; give its URL";
 	return NULL;
@@ -107,16 +93,12 @@ static void add_notices(struct gate *gate, const struct attach_guest *guest,
 	struct buf lines;
 
 	buf_init(&lines, sizeof(reply->warnings) - 1);
-	if (guest->hello.purpose == ATTACH_RUN) {
+	if (guest->hello.purpose == ATTACH_RUN)
 		realms_announce(gate, settings, reply->text, sizeof(reply->text));
-		account_keys_warn(settings, &lines);
-	}
 	for (const struct settings_warning *it = settings->warnings; it; it = it->next) {
 		if (it->audience >= (guest->hello.purpose == ATTACH_RUN ? WARN_RUN : WARN_WRAPPER))
 			buf_printf(&lines, "%s; %s\n", it->message.what, it->message.mend);
 	}
-	if (guest->hello.protocol >= ATTACH_PROTOCOL_4)
-		key_changes_announce(gate, settings, &lines);
 	if (lines.len)
 		memcpy(reply->warnings, lines.at, lines.len);
 	buf_fini(&lines);
@@ -155,8 +137,7 @@ static bool open_in_serve(struct attach_listener *listener, struct attach_guest 
 	if (names_file(&guest->hello))
 		return open_project(listener, guest, source, reply);
 	source->environment = str_of(NULL, 0);
-	return (!source->extension && !source->only.len) ||
-	       open_project(listener, guest, source, reply);
+	return !source->extension || open_project(listener, guest, source, reply);
 }
 
 /* Release 0.3.0 sends no environment, and leaves the remembered file to the gateway. */
@@ -170,25 +151,6 @@ static void take_for_release_1(const struct attach_listener *listener,
 	}
 	if (source->file && runs_with(listener->gate, source->file))
 		source->environment = str_of(NULL, 0);
-}
-
-/* In version 2, a task without an API key belongs to the local account on both stores. */
-static bool admits_task(struct attach_listener *listener, const struct attach_guest *guest,
-			struct attach_reply *reply)
-{
-	const struct attach_hello *hello = &guest->hello;
-
-	if (hello->task.id[0] && !hello->key[0] && listener->gate->peers &&
-	    !settings_is_version_2(attach_settings_of(listener, guest))) {
-		attach_reply_set(
-			reply, ATTACH_MISCONFIGURED,
-			"on PostgreSQL a task belongs to an account, so --task needs an API "
-			"key; create one with `counterfoil key create --account ACCOUNT --agent "
-			"NAME --data %s`, and set COUNTERFOIL_KEY",
-			SHELL_WORD(listener->hub.data));
-		return false;
-	}
-	return true;
 }
 
 bool attach_settings_open(struct attach_listener *listener, struct attach_guest *guest,
@@ -206,21 +168,19 @@ bool attach_settings_open(struct attach_listener *listener, struct attach_guest 
 		.wrapped_digest = hello->server,
 		.is_remembered = hello->is_remembered,
 		.previous_file = hello->previous_file[0] ? hello->previous_file : NULL,
-		.only = named_list_text(hello->only_patterns),
 		.extension = extension,
 	};
 
 	if (hello->protocol == ATTACH_PROTOCOL_1)
 		take_for_release_1(listener, &source, &last);
 	if (!listener->gate->overrides.is_background)
-		return open_in_serve(listener, guest, &source, reply) &&
-		       admits_task(listener, guest, reply);
+		return open_in_serve(listener, guest, &source, reply);
 	if (source.is_remembered && !source.upstream) {
 		attach_default_config(listener->hub.data, &last);
 		source.upstream = last.upstream[0] ? last.upstream : NULL;
 	}
 	prepare_background(listener->gate, hello);
-	if (!open_project(listener, guest, &source, reply) || !admits_task(listener, guest, reply))
+	if (!open_project(listener, guest, &source, reply))
 		return false;
 	if (source.file)
 		used_hosts_add(listener->hub.data, source.file, guest->project->hold->settings);

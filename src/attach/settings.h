@@ -11,11 +11,6 @@
 bool attach_settings_open(struct attach_listener *listener, struct attach_guest *guest,
 			  struct project_extension *extension, struct attach_reply *reply);
 
-/* Why `serve` cannot take a command. */
-#define ATTACH_NEEDS_VERSION_1                                                                     \
-	"has a version 2 file, which replaces one of these options; pass it with --config to see " \
-	"how"
-
 /* Records the options of an admitted command, for later ones that name no file. */
 void attach_settings_remember(const struct attach_listener *listener,
 			      const struct attach_hello *hello);

@@ -6,7 +6,6 @@
 #define GATE_INTERCEPTION_H
 
 #include "config/hosts.h"
-#include "core/request_pattern.h"
 #include "core/task.h"
 #include "gate/problem.h"
 #include "gate/project.h"
@@ -17,9 +16,6 @@
 /* `counterfoil run --gateway` sends these beside Proxy-Authorization. */
 #define RUN_TASK_HEADER	  "Counterfoil-Run-Task"
 #define RUN_CLIENT_HEADER "Counterfoil-Run-Client"
-
-struct call_traces;
-struct recent_writes;
 
 /* For the run's summary. Only the worker that serves the run writes them. */
 struct run_counters {
@@ -51,28 +47,20 @@ struct interception {
 	bool is_tunnel; /* otherwise the connection may name another host next, and so must close */
 	const char *data; /* the canonical data directory */
 	struct str run, client;
-	struct str task; /* the ID from --task; or empty */
-	struct task_run task_run;
-	struct task_attempt job;  /* of a remote client's requests without task headers */
-	struct task_scans *scans; /* NULL unless its task has a secret */
-	struct str key;		  /* the run's API key, or its JWT's credential ID; or empty */
-	struct str jwt;		  /* a remote client's password, if accounts come from JWTs */
-	struct str account;	  /* of that key, or of the local user */
-	const bool *has_ended;	  /* the run's command has exited */
-	const struct keyless_options *keyless;
-	const struct request_patterns *patterns;
+	struct str task;	 /* the ID from --task; or empty */
+	struct task_attempt job; /* of a remote client's requests without task headers */
+	struct str key;		 /* the run's API key, or its JWT's credential ID; or empty */
+	struct str jwt;		 /* a remote client's password, if accounts come from JWTs */
+	struct str account;	 /* of that key, or of the local user */
+	const bool *has_ended;	 /* the run's command has exited */
 	struct run_counters *counters;
 	bool *has_jobs; /* whose writes are stored under their attempts, not the run */
 	struct run_report *report;
-	struct task_history *history;
+	struct run_history *history;
 	struct run_coverage *coverage;
-	struct recent_writes *recent;
-	uint64_t server; /* the wrapped MCP server that opened it; or 0 */
-	struct call_traces *traces;
+	uint64_t server;  /* the wrapped MCP server that opened it; or 0 */
 	bool has_request; /* until then it counts in report->connecting */
 	void (*on_first_request)(const struct interception *interception);
-	/* Asks the store, in the background, whether a lost write has been resolved; or NULL. */
-	void (*check_lost)(const struct interception *interception, const struct operation_id *id);
 };
 
 /* NULL unless the exchange was intercepted. */
@@ -112,24 +100,6 @@ static inline void interception_write_host(const struct interception *intercepti
 	const struct destination *destination = &interception->destination;
 
 	host_write(&destination->host, destination->is_https ? 443 : 80, out->host);
-}
-
-/* The task is the one that --task would name. */
-static inline struct task_run interception_job(const struct interception *run,
-					       struct task_attempt job)
-{
-	return task_run_of_attempt(run->key.len ? run->account : STR(""), job);
-}
-
-/* What the run's patterns are compared with. */
-static inline struct pattern_subject interception_subject(struct exchange *exchange)
-{
-	struct str target = exchange->full_target;
-
-	return (struct pattern_subject){.method = exchange->request.method,
-					.path = str_of(target.at, str_find(target, '?')),
-					.operations = exchange->operations,
-					.mem = &exchange->mem};
 }
 
 /* Once for each intercepted request, before it is routed. */

@@ -18,9 +18,6 @@ static bool start_session(void *owner, const struct attach_guest *guest)
 	session->hello = guest->hello;
 	session->hello.enclosing_run[RUN_ID_SIZE - 1] = '\0';
 	session->hello.own_run[RUN_ID_SIZE - 1] = '\0';
-	if (guest->hello.protocol < ATTACH_PROTOCOL_5) /* anything in its scope may be a secret */
-		session->hello.identity = (struct attach_server){
-			(uint64_t)guest->hello.scope, (uint64_t)guest->hello.destination};
 	session->project = guest->project;
 	memcpy(session->pipes, guest->pipes, sizeof(session->pipes));
 	session->control_fd = guest->fd;
@@ -49,9 +46,6 @@ void mcp_service_init(struct mcp_service *service, struct attach_listener *liste
 	for (size_t i = 0; i < MCP_RUN_BUCKETS; i++)
 		list_init(&service->hub.by_run[i]);
 	list_init(&service->hub.writes);
-	list_init(&service->hub.traces.servers);
-	list_init(&service->hub.traces.kept);
-	listener->hub.traces = &service->hub.traces;
 	mcp_dispatch_init(&service->dispatch, &service->hub, gate);
 	gate->mcp = &service->hub;
 	gate->serve_mcp = mcp_http_serve;

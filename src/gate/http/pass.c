@@ -91,7 +91,6 @@ static void upload_data(struct exchange *exchange, struct str piece)
 {
 	struct pass *pass = exchange->owner;
 
-	pass_report_body(&pass->report, piece);
 	if (pass->record)
 		pass_record_upload(pass->record, piece);
 	if (buf_append_str(&pass->upload, piece) != 0)
@@ -490,7 +489,6 @@ static void start_call(struct pass *pass)
 	if (pass->report.is_recorded)
 		pass->record = pass_record_new(pass->worker, exchange, &pass->policy, &pass->caller,
 					       pass->request_id);
-	pass->report.account = pass->caller.account;
 	pass_report_begin(&pass->report);
 	pass->is_call_open = true;
 	if (tap)
@@ -524,10 +522,8 @@ static struct pass *admit(struct worker *worker, struct exchange *exchange,
 	generation_hold(pass->generation);
 	pass->policy = policy_of_exchange(pass->generation->settings, exchange, action);
 	pass->exchange = exchange;
-	pass->report = (struct pass_report){.worker = worker,
-					    .exchange = exchange,
-					    .policy = &pass->policy,
-					    .is_write = access == ACCESS_WRITE};
+	pass->report = (struct pass_report){
+		.exchange = exchange, .policy = &pass->policy, .is_write = access == ACCESS_WRITE};
 	pass->sweeper.sweep = sweep;
 	list_init(&pass->sweeper.link);
 	buf_init(&pass->upload, PASS_UPLOAD_MAX);

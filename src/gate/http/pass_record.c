@@ -208,7 +208,6 @@ void pass_record_begin(struct pass_record *record)
 		.attempt.step = request_header(request, STR("Counterfoil-Step")),
 		.attempt.request_id = request->input.request_id,
 		.attempt.trace = trace_id_of(&exchange->request),
-		.is_idempotent = true, /* only version 1 asks the store for repeats */
 		.run = interception_of(exchange),
 	};
 	if (write.run)

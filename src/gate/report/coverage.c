@@ -3,54 +3,6 @@
 
 #include "config/mcp.h"
 
-static int64_t digest_of(const char *pattern)
-{
-	return hash_to_int(str_of(pattern, (size_t)(pattern_next(pattern) - pattern)));
-}
-
-bool coverage_has_matched(const struct run_coverage *coverage, const char *pattern)
-{
-	unsigned count = coverage->matched_count;
-	int64_t digest = digest_of(pattern);
-
-	for (unsigned i = 0; i < count; i++) {
-		if (i == COVERAGE_PATTERNS_MAX || coverage->matched[i] == digest)
-			return true;
-	}
-	return false;
-}
-
-static void add_pattern(struct run_coverage *coverage, const char *pattern)
-{
-	unsigned count = coverage->matched_count;
-
-	if (coverage_has_matched(coverage, pattern))
-		return;
-	if (count < COVERAGE_PATTERNS_MAX)
-		coverage->matched[count] = digest_of(pattern);
-	coverage->matched_count++;
-}
-
-static void match_list(struct run_coverage *coverage, const char *list,
-		       struct pattern_subject *subject)
-{
-	for (const char *pattern = list; *pattern; pattern = pattern_next(pattern)) {
-		if (pattern_matches(pattern, PATTERN_GUARD, subject))
-			add_pattern(coverage, pattern);
-	}
-}
-
-void coverage_match(struct run_coverage *coverage, const struct settings *settings,
-		    const struct request_patterns *patterns, struct pattern_subject *subject)
-{
-	for (size_t i = 0; i < settings->named.count; i++) {
-		if (pattern_fit(settings->named.patterns[i].pattern, subject) == FIT_EXACT)
-			add_pattern(coverage, settings->named.patterns[i].pattern);
-	}
-	match_list(coverage, patterns->lists[PATTERN_GUARD], subject);
-	match_list(coverage, patterns->lists[PATTERN_ONCE], subject);
-}
-
 void coverage_add_route(struct run_coverage *coverage, const struct report_place *place)
 {
 	unsigned count = coverage->route_count;
@@ -76,9 +28,7 @@ void coverage_expect_actions(struct run_coverage *coverage, const struct setting
 			action->tool.len ? settings_mcp_server(settings, action->server) : NULL;
 
 		/* A wrapper checks the tools of its own server. */
-		if ((action->contract == CONTRACT_BUSINESS_KEY ||
-		     (action->unique.count && settings_names_action(settings, action))) &&
-		    (!server || server->is_remote))
+		if (action->contract == CONTRACT_BUSINESS_KEY && (!server || server->is_remote))
 			snprintf(coverage->unused_actions[count++], COVERAGE_NAME_SIZE, "%s",
 				 action->name.at);
 	}

@@ -1,5 +1,5 @@
 /*
- * Which of a run's patterns matched a request, and which routes were written.
+ * Which routes a run has written, and which actions it has not used.
  *
  * Like the report, it is in memory that the run shares with its gateway, so its layout is part of
  * the attach protocol. One worker writes it.
@@ -7,31 +7,18 @@
 #ifndef GATE_REPORT_COVERAGE_H
 #define GATE_REPORT_COVERAGE_H
 
-#include "config/named.h"
+#include "config/settings.h"
 #include "gate/run_report.h"
 
-enum {
-	COVERAGE_PATTERNS_MAX = 256,
-	COVERAGE_ROUTES_MAX = 12,
-	COVERAGE_ACTIONS_MAX = 32,
-	COVERAGE_NAME_SIZE = 72
-};
+enum { COVERAGE_ROUTES_MAX = 12, COVERAGE_ACTIONS_MAX = 32, COVERAGE_NAME_SIZE = 72 };
 
 struct run_coverage {
-	atomic_uint gateways;			/* that have kept it; an older release does not */
-	atomic_bool has_nested_run;		/* which may have taken the requests to a host */
-	atomic_uint matched_count, route_count; /* may exceed the room by one */
-	int64_t matched[COVERAGE_PATTERNS_MAX]; /* digests of patterns */
+	atomic_uint gateways;	    /* that have kept it */
+	atomic_bool has_nested_run; /* which may have taken the requests to a host */
+	atomic_uint route_count;    /* may exceed the room by one */
 	struct report_place routes[COVERAGE_ROUTES_MAX];
 	char unused_actions[COVERAGE_ACTIONS_MAX][COVERAGE_NAME_SIZE]; /* emptied by a write */
 };
-
-/* Notes each --only, --guard and --once pattern that matches a request or a tool call. */
-void coverage_match(struct run_coverage *coverage, const struct settings *settings,
-		    const struct request_patterns *patterns, struct pattern_subject *subject);
-
-/* Also true if there was no room to tell. */
-bool coverage_has_matched(const struct run_coverage *coverage, const char *pattern);
 
 void coverage_add_route(struct run_coverage *coverage, const struct report_place *place);
 

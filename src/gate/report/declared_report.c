@@ -1,5 +1,5 @@
 /*
- * Chooses the report's lines for a version 2 write (see declared_report.h).
+ * Chooses the report's lines for a write (see declared_report.h).
  *
  * An item has room for about 230 bytes, so each way out is a short form of the error's detail.
  */
@@ -27,6 +27,8 @@
 enum { NAMES_MAX = 72, ERROR_QUOTE_MAX = 40, CAPPED_KEYS_MAX = 10 };
 
 static const char *way_out(const struct request *request);
+static void report_replay(const struct request *request, struct report_item item,
+			  struct run_report *report);
 static void report_rejection(const struct request *request, const struct report_place *place,
 			     struct run_report *report);
 static void report_after_unknown(const struct request *request, struct report_item item,
@@ -60,7 +62,7 @@ void declared_report(const struct request *request, const struct report_place *p
 		report_rejection(request, place, report);
 	} else if (result->is_replay && !request->is_claimed && !request->left_while_waiting &&
 		   request->decided.verdict != CONTRACT_REPORT_END) {
-		declared_report_replay(request, item, report);
+		report_replay(request, item, report);
 	}
 }
 
@@ -190,10 +192,11 @@ static void report_key(const struct request *request, const struct report_item *
 	run_report_add(report, &item);
 }
 
-void declared_report_replay(const struct request *request, struct report_item item,
-			    struct run_report *report)
+static void report_replay(const struct request *request, struct report_item item,
+			  struct run_report *report)
 {
 	const struct action *action = request->policy.action;
+	int64_t age_ms = env_wall_ms(request->loop->env) - request->command.operation.created_ms;
 
 	item.kind = REPORT_REPLAYED;
 	item.action = hash_to_int(action ? action->name : report_place_operation(&item.place));
@@ -202,9 +205,9 @@ void declared_report_replay(const struct request *request, struct report_item it
 			hash_to_int(str_from(item.place.host)) ^
 			declared_route_digest(request->input.method, request->input.parts.path);
 	item.action |= 1;
-	declared_describe_replay(request, &item);
+	item.age_ms = MAX(age_ms, 0);
 	run_report_add(report, &item);
-	if (action && settings_is_version_2(request->policy.settings))
+	if (action)
 		report_key(request, &item, report);
 	item.kind = REPORT_CONTENT_REPEAT;
 	if (request->decided.is_dropped_repeat)
@@ -312,16 +315,6 @@ static const char *way_out(const struct request *request)
 	default:
 		return NULL;
 	}
-}
-
-void declared_describe_replay(const struct request *request, struct report_item *item)
-{
-	int64_t age_ms = env_wall_ms(request->loop->env) - request->command.operation.created_ms;
-
-	item->age_ms = age_ms > 0 ? age_ms : 0;
-	if (request->rules.has_unique && !settings_is_version_2(request->policy.settings))
-		report_place_set_note(&item->place, STR("If that response was a failure, declare "
-							"it in an action's `failed_when`"));
 }
 
 /* It quotes only the error's first words, and none that YAML or a terminal would interpret. */

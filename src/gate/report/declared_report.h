@@ -1,4 +1,4 @@
-/* Lists the replays and refusals of version 2 writes in a run's report, for HTTP and MCP. */
+/* Lists the replays and refusals of writes in a run's report, for HTTP and MCP. */
 #ifndef GATE_REPORT_DECLARED_REPORT_H
 #define GATE_REPORT_DECLARED_REPORT_H
 
@@ -22,18 +22,9 @@ struct undeclared_writes;
 void declared_report(const struct request *request, const struct report_place *place,
 		     struct run_report *report, struct undeclared_writes *sent);
 
-/* Likewise, in both versions: names a write that was sent again because its probe found nothing. */
+/* Likewise: names a write that was sent again because its probe found nothing. */
 void resend_report(const struct request *request, const struct report_place *place,
 		   struct run_report *report);
-
-/* Version 1 shares the rest. */
-
-/* `item` has the place and the operation. */
-void declared_report_replay(const struct request *request, struct report_item item,
-			    struct run_report *report);
-
-/* Gives the item of a replay its age and, if it has a version 1 business key, its note. */
-void declared_describe_replay(const struct request *request, struct report_item *item);
 
 /* The note of a write that this tool result left unknown. Empty unless it has `isError`. */
 struct str declared_error_advice(struct str result, struct arena *mem);

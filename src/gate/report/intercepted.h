@@ -8,7 +8,6 @@
 #define GATE_REPORT_INTERCEPTED_H
 
 #include "gate/interception.h"
-#include "store/logic/version_1/rule.h"
 
 struct request;
 
@@ -22,18 +21,10 @@ void intercepted_before_step(struct request *request);
 /* Its result is final, and is about to be sent whole. */
 void intercepted_answer(struct request *request);
 
-/* Optional, before it finishes: what the connection shows, which overrides its delivery. */
-void intercepted_receipt(struct request *request, bool is_missed);
-
-/* Once it has its result: could its upstream not be reached, with no later attempt to come? */
-bool intercepted_is_unreachable(const struct request *request);
-
 /* A protected write, or the call of a remote MCP server's tool */
 
 /* Once it has its result. */
 void intercepted_count(struct request *request, struct run_counters *counters);
-
-enum report_kind intercepted_repeat_kind(enum repeat_again again);
 
 /* Any intercepted request */
 
@@ -47,14 +38,6 @@ void intercepted_name_operation(const struct exchange *exchange, struct str body
 
 /* Lists a write that is rejected outside the flow. Any other request is ignored. */
 void intercepted_reject(struct exchange *exchange, const struct problem_facts *problem);
-
-/* Lists a held write that `op repeat` would allow, unless another kind of line covers it. */
-void intercepted_report_hold(const struct request *request, const struct report_place *place,
-			     struct run_report *report);
-
-/* Right after a claim: removes that line if this is the repeat that was allowed or confirmed. */
-void intercepted_retract_hold(const struct request *request, const struct report_place *place,
-			      struct run_report *report);
 
 /* For face.review. */
 bool intercepted_review(struct request *request);

@@ -1,6 +1,6 @@
 /*
- * Warns that a named write, which was replayed, may have been undone since. It changes no result.
- * Everything runs on the report's worker.
+ * Warns that a declared write, which was replayed, may have been undone since. It changes no
+ * result. Everything runs on the report's worker.
  */
 #ifndef GATE_REPORT_LATER_WRITES_H
 #define GATE_REPORT_LATER_WRITES_H

@@ -14,6 +14,4 @@ sources += files(
   'run_report.c',
   'sending_text.c',
   'undeclared.c',
-  'unreachable.c',
-  'version_1/keyless_report.c',
-  'version_1/replay_report.c')
+  'unreachable.c')

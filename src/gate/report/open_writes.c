@@ -56,8 +56,7 @@ void open_write_place(const struct settings *settings, const struct store_operat
 	struct masked_path room;
 	char text[HOST_TEXT_SIZE];
 
-	if (settings_is_version_2(settings) && upstream && !upstream->hosts.count &&
-	    upstream->url.port) {
+	if (upstream && !upstream->hosts.count && upstream->url.port) {
 		const struct host own = host_of_url(&upstream->url);
 
 		host = str_from(host_write(&own, upstream->url.is_tls ? 443 : 80, text));

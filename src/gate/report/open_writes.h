@@ -1,5 +1,5 @@
 /*
- * Reports the version 2 writes that can end without a request: unknown ones, those that need an
+ * Reports the writes that can end without a request: unknown ones, those that need an
  * approval, and those that the gateway sends by itself. Everything runs on the report's worker.
  *
  * A client that closes its connection while it waits is noticed only when the wait ends, and its

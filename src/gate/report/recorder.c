@@ -2,11 +2,10 @@
 #include "gate/report/recorder.h"
 
 #include "base/err.h"
-#include "core/name_words.h"
 #include "core/rules/tool_call.h"
 #include "core/token.h"
 #include "gate/report/coverage.h"
-#include "gate/report/version_1/replay_report.h"
+#include "gate/report/run_history.h"
 
 #include <stdlib.h>
 
@@ -20,9 +19,6 @@ struct recording {
 
 	struct store_command command;
 	struct store_operation operation; /* epoch 0: it is not stored */
-	struct store_recorded recorded;
-	struct store_digests digests;
-	struct store_task task;
 	int64_t retention_ms, pause_ms;
 	struct loop_timer pause;
 	bool is_claiming, has_result;
@@ -57,7 +53,7 @@ static void destroy(struct recording *recording)
 static void tell(struct recording *recording)
 {
 	enum operation_event event = recording->result.event;
-	/* In version 2, a tool's error does not prove that nothing happened. */
+	/* A tool's error does not prove that nothing happened. */
 	bool is_tool =
 		recording->digest && str_equal(recording->operation.method, STR(TOOL_CALL_METHOD));
 	bool may_have_run =
@@ -72,7 +68,6 @@ static void tell(struct recording *recording)
 	if (run && !may_have_run)
 		undeclared_remove(&run->history->undeclared, recording->digest);
 	if (run) {
-		run->report->repeats += is_listed && recording->line.kind == REPORT_UNNAMED;
 		run->counters->answered++;
 		adoption_drop(&run->adoption);
 	}
@@ -142,7 +137,6 @@ static void end_pause(struct loop_timer *timer)
 static void on_claimed(struct store_command *command)
 {
 	struct recording *recording = command->owner;
-	const struct store_earlier *earlier = &command->claim.earlier;
 	struct report_item *line = &recording->line;
 
 	recording->is_claiming = false;
@@ -153,15 +147,6 @@ static void on_claimed(struct store_command *command)
 	if (!recording->operation.epoch) {
 		line->kind = REPORT_UNRECORDED;
 		report_place_clear_note(&line->place);
-	} else if (earlier->again) {
-		line->kind = REPORT_UNNAMED;
-		line->detail = earlier->again == AGAIN_IDENTICAL ? 0 : DETAIL_NEEDS_FIELD;
-		if (!name_is_among(recording->operation.method, "PUT DELETE"))
-			store_link(recording->worker->gate->store, &line->id, &earlier->passed,
-				   true);
-	} else if (recording->run && command->claim.repeat.recorded &&
-		   task_history_has_route(recording->run->history, &recording->operation)) {
-		line->kind = REPORT_TASK_UNNAMED;
 	}
 	if (recording->run && line->kind)
 		run_report_add(recording->run->report, line);
@@ -218,36 +203,11 @@ static struct store_attempt attempt_of(struct recording *recording,
 
 static void describe_claim(struct recording *recording, const struct recorded_write *write)
 {
-	const struct settings *settings = write->policy->settings;
 	struct store_claim *claim = &recording->command.claim;
 
-	recording->recorded = (struct store_recorded){
-		.content = write->content,
-		.task = write->task,
-		.run = write->attempt.run.len ? hash_to_int(write->attempt.run) : 0,
-		.sender = write->sender,
-		.headers = write->headers,
-	};
-	claim->is_version_2 = settings_is_version_2(settings);
+	claim->is_version_2 = true;
 	claim->blocking.kind = BLOCKING_WINDOW;
 	claim->retention_ms = recording->retention_ms = write->policy->plain_retention_ms;
-	claim->repeat = write->repeat;
-	claim->repeat.call_id = STR("");
-	claim->repeat.window_ms = settings->repeat_window_ms;
-	claim->repeat.recorded = write->is_idempotent ? NULL : &recording->recorded;
-	if (write->repeat.digests) {
-		recording->digests = *write->repeat.digests;
-		claim->repeat.digests = &recording->digests;
-	}
-	if (!write->repeat.task)
-		return;
-	recording->task = *write->repeat.task;
-	recording->task.path = copy(recording, recording->task.path);
-	recording->task.query = copy(recording, recording->task.query);
-	recording->task.body = copy(recording, recording->task.body);
-	claim->repeat.task = &recording->task;
-	claim->repeat.task_use = TASK_ONLY_ADDS;
-	claim->retention_ms = time_add(claim->retention_ms, settings->tokens.tombstones_ms);
 }
 
 struct recording *recording_begin(struct worker *worker, const struct recorded_write *write)
@@ -271,7 +231,7 @@ struct recording *recording_begin(struct worker *worker, const struct recorded_w
 		destroy(recording);
 		return NULL;
 	}
-	if (write->has_key && settings_is_version_2(write->policy->settings))
+	if (write->has_key)
 		undeclared_warn_of_key(worker->gate, write);
 	recording->line.place = write->place;
 	recording->run = (struct interception *)write->run;

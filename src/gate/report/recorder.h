@@ -23,16 +23,9 @@ struct recorded_write {
 	struct str summary, header_digests; /* may be empty */
 	struct store_attempt attempt;	    /* its task, step, request_id, trace, run and client */
 
-	/* How it counts as another write: `digests`, or MATCH_KEY with a scope. Also `task`. */
-	struct store_repeat repeat;
+	struct hash content; /* becomes its fingerprint */
 
-	/* To find its repeats; see struct store_recorded. */
-	struct hash content;
-	struct task_run task;
-	uint32_t sender, headers;
-	bool is_idempotent; /* by a pattern, so its repeats are not reported */
-
-	/* Version 2 finds its repeats by these instead; see undeclared.h. */
+	/* To find its repeats; see undeclared.h. */
 	const struct payload *payload; /* NULL: they are not reported */
 	struct str server;	       /* of a tool; empty if it has no name */
 	bool is_large;		       /* its payload is only a digest */

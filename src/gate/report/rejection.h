@@ -10,13 +10,6 @@ struct request;
 void rejection_report(const struct problem_facts *problem, const struct report_place *place,
 		      struct run_report *report);
 
-/*
- * Once a request has its result, with or without an operation. Lists it if it was rejected and no
- * other kind of line says so, or if its business key gave it the result of a different write.
- */
-void rejection_report_result(struct request *request, const struct report_place *place,
-			     struct run_report *report);
-
 /* Is the request's result a rejection that no other kind of line covers? */
 bool rejection_is_result(const struct request *request);
 

@@ -1,5 +1,5 @@
 /*
- * Finds the undeclared version 2 writes that a run sent again unchanged. It changes no result.
+ * Finds the undeclared writes that a run sent again unchanged. It changes no result.
  * Everything runs on the report's worker.
  */
 #ifndef GATE_REPORT_UNDECLARED_H

@@ -73,14 +73,6 @@ static bool serve_redirected(struct worker *worker, struct exchange *exchange, e
 	return true;
 }
 
-static void note_patterns(const struct settings *settings, struct exchange *exchange)
-{
-	const struct interception *run = interception_of(exchange);
-	struct pattern_subject subject = interception_subject(exchange);
-
-	coverage_match(run->coverage, settings, run->patterns, &subject);
-}
-
 static void serve(struct worker *worker, struct exchange *exchange)
 {
 	const struct settings *settings = exchange_generation(worker, exchange)->settings;
@@ -104,8 +96,6 @@ static void serve(struct worker *worker, struct exchange *exchange)
 	}
 	if (exchange->adoption && worker->gate->tap && !named_route_match(worker, exchange, serve))
 		return;
-	if (exchange->adoption)
-		note_patterns(settings, exchange);
 	problem = policy_find(settings, exchange, &action, &access);
 	if (serve_redirected(worker, exchange, problem))
 		return;

@@ -71,8 +71,7 @@ static struct str read_message(struct mcp_http *http, struct editor *editor)
 	int code = mcp_message_read(editor, mcp_flatten(body->at, body->len), &http->message, &why);
 
 	if (code == RPC_PARSE_ERROR)
-		why = wording_unreadable_message(http->generation->settings, buf_str(body), why,
-						 &editor->mem);
+		why = wording_unreadable_message(buf_str(body), why, &editor->mem);
 	if (code)
 		return mcp_error(editor, code, why);
 	http->is_modern = mcp_is_modern(&http->message);

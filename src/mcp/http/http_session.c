@@ -22,7 +22,6 @@ static void flush_unsent(struct mcp_session *session, struct mcp_http *http)
 static void read_key(const struct mcp_http *http, struct mcp_call *call)
 {
 	const struct http_request *request = &http->exchange->request;
-	bool allows_text = settings_is_version_2(http->generation->settings);
 
 	for (size_t i = 0; i < request->field_count; i++) {
 		const struct http_field *field = &request->fields[i];
@@ -33,8 +32,7 @@ static void read_key(const struct mcp_http *http, struct mcp_call *call)
 		    !str_equal_nocase(field->name, http->generation->settings->tokens.header))
 			continue;
 		if (call->has_header_key ||
-		    (allows_text ? token_read_text : token_read)(field->value, &call->editor.mem,
-								 &key, &detail) != 0)
+		    token_read_text(field->value, &call->editor.mem, &key, &detail) != 0)
 			key = STR("");
 		call->header_key = editor_copy(&call->editor, key);
 		call->has_header_key = true;
@@ -57,8 +55,7 @@ static struct str credential_lines(const struct mcp_http *http, struct editor *e
 
 		if (carrier_is_header(settings, name) && !str_equal_nocase(name, STR("Cookie")) &&
 		    !str_starts_with_nocase(name, STR("Mcp-")) &&
-		    !own_credential_is_withheld(http->exchange->loop, settings,
-						&request->fields[i]))
+		    !caller_is_own_credential(settings, &request->fields[i]))
 			http_write_field(&lines, name, request->fields[i].value);
 	}
 	return editor_take(editor, &lines);

@@ -13,11 +13,9 @@
 #include "gate/headers.h"
 #include "gate/http/pass.h"
 #include "gate/http/status.h"
-#include "gate/report/coverage.h"
 #include "gate/report/intercepted.h"
 #include "gate/tunnel.h"
 #include "gate/upstream/stream_share.h"
-#include "gate/version_1/keyless.h"
 #include "http/inflater.h"
 #include "mcp/protocol/headers.h"
 #include "mcp/protocol/recognise.h"
@@ -35,7 +33,6 @@
 struct arrival {
 	struct worker *worker;
 	struct exchange *exchange;
-	void (*route)(struct worker *, struct exchange *);
 	const struct interception *run;
 	const struct settings *settings;
 	const struct settings_mcp_server *declared; /* its upstream is the request's; or NULL */
@@ -45,7 +42,6 @@ struct arrival {
 	bool has_rules;
 	bool limits_version; /* it is a server/discover, and some tools have rules */
 	bool has_mcp_header;
-	enum without_token mode;
 	int64_t url; /* digest; 0 until it is needed */
 	struct mcp_body body;
 	struct mcp_call call; /* only to ask the session about the message */
@@ -77,44 +73,17 @@ static void find_tool_actions(struct arrival *it)
 	}
 }
 
-static bool names_tools(const struct settings *settings)
-{
-	for (size_t i = 0; i < settings->named.count; i++) {
-		if (strcmp(settings->named.patterns[i].pattern, PATTERN_TOOL) == 0)
-			return true;
-	}
-	return false;
-}
-
-/* A tool: pattern applies to every host, but must not delay or reject their other uploads. */
-static bool may_be_named_call(const struct arrival *it)
-{
-	const struct http_request *http = &it->exchange->request;
-	struct str coding = header(it, "Content-Encoding");
-
-	if (it->body.is_expected)
-		return it->exchange->named || names_tools(it->settings);
-	return names_tools(it->settings) && (!coding.len || inflater_reads(coding)) &&
-	       (text_contains_nocase(header(it, "Content-Type"), STR("json")) ||
-		(http->framing == HTTP_LENGTH && http->length <= it->settings->limits.max_body));
-}
-
 static bool tool_has_rules(void *owner, struct str tool)
 {
 	const struct arrival *it = owner;
-	enum pattern_fit unused;
 
-	return tool.len && (it->exchange->named || mcp_tool_pattern(it->settings, tool, &unused) ||
-			    !settings_admits_tool(it->settings, STR(""), tool));
+	return tool.len && !settings_admits_tool(it->settings, STR(""), tool);
 }
 
-/* Under `undeclared: record`, only a body that may call a named tool has rules to evade. */
+/* Under `undeclared: record`, only a body that may call a declared tool has rules to evade. */
 static void narrow_rules(struct arrival *it)
 {
-	bool is_mcp = it->body.kind == MCP_BODY_MESSAGE || it->body.kind == MCP_BODY_UNSUPPORTED;
-
-	if (it->settings->undeclared == SETTINGS_UNDECLARED_RECORD &&
-	    (it->has_rules || (is_mcp && it->exchange->named)))
+	if (it->settings->undeclared == SETTINGS_UNDECLARED_RECORD && it->has_rules)
 		it->has_rules = tool_has_rules(it, header(it, "Mcp-Name")) ||
 				mcp_may_call(it->body.text, tool_has_rules, it);
 }
@@ -122,21 +91,16 @@ static void narrow_rules(struct arrival *it)
 /* False: the settings leave the request to the rules for HTTP. */
 static bool read_settings(struct arrival *it, bool is_classified)
 {
-	const struct policy policy = policy_of_exchange(it->settings, it->exchange, NULL);
 	bool denies = it->settings->undeclared == SETTINGS_UNDECLARED_DENY;
 
 	it->declared = settings_remote_server(it->settings, it->exchange->upstream);
 	it->is_declared_url = it->declared && it->exchange->request.parts.path.len <= 1;
 	it->body.is_expected |= it->declared != NULL;
-	it->has_rules = denies || may_be_named_call(it);
+	it->has_rules = denies;
 	find_tool_actions(it);
-	it->mode = mcp_route_mode(&policy, it->exchange);
 	if (denies || it->is_declared_url)
 		return it->is_declared_url;
-	return it->has_rules ||
-	       (!is_classified &&
-		(settings_is_version_2(it->settings) || keyless_generates(it->mode)) &&
-		mcp_route_pattern(it->settings, it->exchange) != PATTERN_READ);
+	return it->has_rules || !is_classified;
 }
 
 /* An `error` is JSON-RPC's. Without one, the response is empty. */
@@ -188,8 +152,7 @@ static bool has_room_for_stream(const struct arrival *it)
 /* Looking like MCP must not widen what an API key may do. */
 static void pass(struct arrival *it, bool may_list_tools)
 {
-	bool offers_tool = it->mode != WITHOUT_TOKEN_OBSERVE && !it->run->server;
-	enum mcp_list_use list = offers_tool ? MCP_LIST_EXTENDED : MCP_LIST_LEARNED;
+	enum mcp_list_use list = it->run->server ? MCP_LIST_LEARNED : MCP_LIST_EXTENDED;
 
 	if (!may_list_tools)
 		list = it->limits_version ? MCP_LIST_VERSIONS : MCP_LIST_IGNORED;
@@ -209,19 +172,6 @@ static struct mcp_session *find_session(struct arrival *it, struct str account)
 	if (!it->url)
 		it->url = mcp_url_digest(it->settings, it->exchange);
 	return mcp_intercepted_find(it->worker->gate->mcp, it->run, it->url, account);
-}
-
-static void read_route(const struct arrival *it, struct mcp_session *session)
-{
-	struct pattern_subject subject = interception_subject(it->exchange);
-	enum pattern_kind kind = request_patterns_match(it->run->patterns, &subject);
-	const struct named_pattern *named = it->exchange->named;
-
-	session->has_rules = it->has_rules;
-	session->has_profile = it->settings->upstreams[it->exchange->upstream].profile.len > 0;
-	session->is_route_guarded = kind == PATTERN_GUARD || kind == PATTERN_ONCE;
-	session->is_route_repeatable = kind == PATTERN_REPEATABLE;
-	session->named_route = named ? (size_t)(named - it->settings->named.patterns) + 1 : 0;
 }
 
 /*
@@ -257,7 +207,7 @@ static bool join_session(struct arrival *it)
 		       "The gateway is stopping or has too many sessions. Nothing was sent.");
 		return false;
 	}
-	read_route(it, call->session);
+	call->session->has_rules = it->has_rules;
 	call->session->used_ms = call->session->loop->now_ms;
 	return true;
 }
@@ -278,9 +228,7 @@ static bool is_write(struct mcp_call *call)
 
 	call->tool = span_text(&call->editor, SPAN_AT(call->message.params, "name"));
 	return span_is(call->message.method, "tools/call") &&
-	       ((!mcp_is_version_2(session) &&
-		 str_equal(call->tool, str_from(mcp_confirm_name(session)))) ||
-		mcp_tool_is_protected(call, call->tool, mcp_catalog_flags(session, call->tool)));
+	       mcp_tool_is_protected(call, call->tool, mcp_catalog_flags(session, call->tool));
 }
 
 static void begin_write(struct arrival *it)
@@ -310,16 +258,9 @@ static void pass_unsupported(struct arrival *it)
 	struct span_cursor item = {.rest = it->body.text};
 	struct mcp_call *call = &it->call;
 	struct str method = span_text(&call->editor, it->body.message.method);
-	bool is_guarded = call->envelope->is_guarded || call->session->hello.guard_patterns[0];
 	enum mcp_list_use list =
 		str_equal(method, STR("tools/list")) ? MCP_LIST_LEARNED : MCP_LIST_IGNORED;
 
-	if ((it->settings->mcp.without_token == SETTINGS_WITHOUT_TOKEN_REFUSE &&
-	     (is_guarded || !mcp_only_records(call->session))) ||
-	    (is_guarded && !it->body.text.len && it->mode != WITHOUT_TOKEN_OBSERVE)) {
-		refuse(it, 400, RPC_INVALID_REQUEST, UNSUPPORTED);
-		return;
-	}
 	if (!it->body.text.len ||
 	    (it->body.is_extension && !str_starts_with(method, STR("tasks/"))))
 		mcp_report_unprotected(call->session, method);
@@ -330,8 +271,6 @@ static void pass_unsupported(struct arrival *it)
 		if (is_write(call))
 			mcp_report_unprotected(call->session, call->tool);
 	}
-	if (!settings_is_version_2(it->settings))
-		traced_pass(it->exchange);
 	pass_message(it->worker, it->exchange, ACCESS_BY_METHOD, watch(it, list));
 }
 
@@ -347,8 +286,7 @@ static void pass_supported(struct arrival *it)
 	struct mcp_call *call = &it->call;
 
 	if (!message->method.len)
-		mcp_decline_note_response(call->session, &call->editor, call->envelope->session_id,
-					  message);
+		mcp_intercepted_note_response(call);
 	if (span_is(message->method, "notifications/cancelled") && mcp_intercepted_cancel(call))
 		respond(it, 202, STR(""));
 	else
@@ -369,8 +307,7 @@ static bool check_rules(struct arrival *it, bool is_supported)
 		respond(it, 400, mcp_version_error(editor, it->body.newer_version));
 	else if (!is_supported)
 		refuse(it, 400, RPC_INVALID_REQUEST,
-		       wording_unreadable_message(it->settings, it->body.text, UNSUPPORTED,
-						  &editor->mem));
+		       wording_unreadable_message(it->body.text, UNSUPPORTED, &editor->mem));
 	else if (mismatch)
 		refuse(it, 400, RPC_HEADER_MISMATCH, mismatch);
 	else if (it->is_declared_twice)
@@ -383,33 +320,13 @@ static bool check_rules(struct arrival *it, bool is_supported)
 }
 
 /*
- * A wrapped bridge's request is part of a call that is already protected. An idempotency key may
- * belong to a call that release 0.4.0 stored as plain HTTP, and also protects an unsupported one.
+ * A wrapped bridge's request is part of a call that is already protected. An idempotency key
+ * protects an unsupported one.
  */
 static bool is_http_write(const struct arrival *it, bool is_supported)
 {
 	return !it->has_rules && !it->declared && !mcp_only_records(it->call.session) &&
-	       (it->run->server || it->exchange->key_use == KEY_OF_HTTP_WRITE ||
-		(it->call.has_header_key && !is_supported));
-}
-
-static void note_pattern(struct arrival *it, struct str message)
-{
-	struct pattern_subject subject = {.method = STR(PATTERN_TOOL)};
-
-	if (!span_is(SPAN_AT(message, "method"), "tools/call"))
-		return;
-	subject.path = span_text(&it->call.editor, SPAN_AT(message, "params", "name"));
-	coverage_match(it->run->coverage, it->settings, it->run->patterns, &subject);
-}
-
-static void note_patterns(struct arrival *it)
-{
-	struct span_cursor item = {.rest = it->body.text};
-
-	note_pattern(it, it->body.text);
-	while (it->body.is_batch && span_next(&item))
-		note_pattern(it, item.value);
+	       (it->run->server || (it->call.has_header_key && !is_supported));
 }
 
 static bool route_message(struct arrival *it)
@@ -419,10 +336,9 @@ static bool route_message(struct arrival *it)
 	bool shows_client = it->is_declared_url || is_handshake;
 
 	if (it->body.is_extension && !it->has_rules &&
-	    (!it->has_mcp_header || call->has_header_key || it->exchange->named))
+	    (!it->has_mcp_header || call->has_header_key))
 		return false; /* another JSON-RPC API may share the URL */
 	call->message = it->body.message;
-	note_patterns(it);
 	if (!join_session(it))
 		return true;
 	is_supported = it->body.kind == MCP_BODY_MESSAGE &&
@@ -446,9 +362,6 @@ static bool route_message(struct arrival *it)
 		pass_unsupported(it);
 	else if (!writes)
 		pass_supported(it);
-	else if (call->has_header_key && it->exchange->key_use == KEY_UNCHECKED &&
-		 !settings_is_version_2(it->settings))
-		pass_check_key(it->worker, it->exchange, it->route);
 	else
 		begin_write(it);
 	return true;
@@ -460,7 +373,6 @@ static bool is_sign_in(const struct arrival *it)
 	return it->body.kind == MCP_BODY_REGISTRATION && !it->is_declared_url &&
 	       !it->call.has_header_key && !header(it, "Authorization").len &&
 	       !header(it, "Cookie").len &&
-	       mcp_route_pattern(it->settings, it->exchange) == PATTERN_NONE &&
 	       mcp_intercepted_find(it->worker->gate->mcp, it->run, 0, STR(""));
 }
 
@@ -508,10 +420,9 @@ static bool route_body(struct arrival *it)
 		return route_message(it);
 	if (it->has_rules && (it->is_declared_url || (is_post && may_hide_call(it, text)))) {
 		refuse(it, 400, RPC_INVALID_REQUEST,
-		       it->is_declared_url
-			       ? wording_unreadable_message(it->settings, it->body.text,
-							    UNSUPPORTED, &it->call.editor.mem)
-			       : MAY_BE_CALL);
+		       it->is_declared_url ? wording_unreadable_message(it->body.text, UNSUPPORTED,
+									&it->call.editor.mem)
+					   : MAY_BE_CALL);
 	} else if (is_sign_in(it)) {
 		pass_message(it->worker, it->exchange, ACCESS_BY_METHOD, NULL);
 	} else if (!is_post || is_readable || !it->has_mcp_header || it->call.has_header_key) {
@@ -541,8 +452,7 @@ static bool needs_body(const struct arrival *it)
 	if (exchange_view_body(it->exchange, &body))
 		return str_contains(body, STR("\"jsonrpc\"")) ||
 		       str_contains(body, STR("\"redirect_uris\""));
-	return mcp_route_pattern(it->settings, it->exchange) != PATTERN_NONE &&
-	       it->exchange->request.length <= it->settings->limits.max_body;
+	return false;
 }
 
 /* A GET opens or resumes an event stream, and a DELETE ends a session. */
@@ -580,7 +490,6 @@ bool mcp_intercept(struct worker *worker, struct exchange *exchange, bool is_cla
 	struct arrival it = {
 		.worker = worker,
 		.exchange = exchange,
-		.route = route,
 		.run = interception_of(exchange),
 		.settings = exchange_generation(worker, exchange)->settings,
 	};
@@ -590,9 +499,7 @@ bool mcp_intercept(struct worker *worker, struct exchange *exchange, bool is_cla
 	it.has_mcp_header = header(&it, MCP_HEADER_SESSION).len || it.body.version.len;
 	it.body.is_expected =
 		it.has_mcp_header || (worker->mcp_sessions && find_session(&it, STR("")));
-	if (tunnel_is_requested(&exchange->request) ||
-	    (exchange->named && exchange->only_resembles_named) ||
-	    !read_settings(&it, is_classified))
+	if (tunnel_is_requested(&exchange->request) || !read_settings(&it, is_classified))
 		return false;
 	editor_init(&it.call.editor);
 	if (has_foreign_session(&it))

@@ -1,5 +1,5 @@
 /*
- * Records the unnamed calls of an intercepted message, which passes as plain HTTP.
+ * Records the undeclared calls of an intercepted message, which passes as plain HTTP.
  *
  * A call's result reaches its client once it is stored, because the run may end right after that.
  */
@@ -162,8 +162,6 @@ struct pass_filter *mcp_record_response(struct mcp_call *request, struct exchang
 		add_call(tap, request, item.value);
 	if (!tap->count)
 		return inner;
-	if (!mcp_is_version_2(request->session))
-		traced_pass(exchange);
 	tap->session->call_count++;
 	mcp_events_begin(&tap->events, MCP_MESSAGE_MAX);
 	buf_init(&tap->json, MCP_MESSAGE_MAX);

@@ -1,9 +1,7 @@
 /*
  * Watches the response to an intercepted message that passes. A tools/list result teaches the
- * session its tools, and gains the confirmation tool. The gateway's credential is masked. A poll
- * may show that the MCP task of an earlier call has failed.
+ * session its tools. The gateway's credential is masked.
  */
-#include "gate/flow/version_1/delivery.h"
 #include "gate/http/pass.h"
 #include "gate/upstream/stream_share.h"
 #include "mcp/protocol/events.h"
@@ -16,7 +14,6 @@ struct watch {
 	size_t upstream;
 	enum mcp_list_use list;
 	enum mcp_mask_scope scope;
-	int64_t handle; /* of the task that it polls; or 0 */
 	struct stream_share share;
 	bool masks, shows_transport, is_stream, has_failed;
 	struct mcp_events events;
@@ -27,15 +24,12 @@ struct watch {
 static struct str adapt(struct watch *watch, struct str text)
 {
 	struct mcp_call *call = &watch->call;
-	const struct store_receipt failure = {STORE_RECEIPT_FAILED, .handle = watch->handle};
 	struct str result, adapted;
 
 	editor_fini(&call->editor);
 	editor_init(&call->editor);
 	text = mcp_mask(&call->editor, watch->generation, watch->upstream, text, watch->scope);
 	watch->has_failed |= call->editor.has_failed;
-	if (watch->handle && span_is(SPAN_AT(text, "result", "status"), "failed"))
-		delivery_store(call->session->hub->worker, &failure, &(struct operation_id){0});
 	if (watch->list == MCP_LIST_IGNORED)
 		return text;
 	if (watch->list == MCP_LIST_VERSIONS) {
@@ -63,7 +57,7 @@ static void on_message(void *owner, struct str data)
 static bool on_head(struct pass_filter *filter, int status, struct str lines)
 {
 	struct watch *watch = list_entry(filter, struct watch, filter);
-	bool is_read = status == 200 ? watch->list != MCP_LIST_IGNORED || watch->handle
+	bool is_read = status == 200 ? watch->list != MCP_LIST_IGNORED
 				     : status == 400 && watch->list == MCP_LIST_VERSIONS;
 
 	if (watch->shows_transport && (status == 200 || status == 202))
@@ -107,12 +101,9 @@ struct pass_filter *mcp_watch_response(const struct mcp_call *request, struct ex
 		exchange_generation(request->session->hub->worker, exchange);
 	bool masks = generation->settings->upstreams[exchange->upstream].credential.secret.len > 0;
 	bool learns = list != MCP_LIST_IGNORED || span_is(request->message.method, "initialize");
-	bool polls = request->envelope && !mcp_is_version_2(request->session) &&
-		     span_is(request->message.method, "tasks/get");
 	bool listens = mcp_listens(request, exchange);
-	struct watch *watch = masks || listens || learns || polls
-				      ? arena_alloc(&exchange->mem, sizeof(*watch))
-				      : NULL;
+	struct watch *watch =
+		masks || listens || learns ? arena_alloc(&exchange->mem, sizeof(*watch)) : NULL;
 
 	if (!watch)
 		return NULL;
@@ -133,10 +124,6 @@ struct pass_filter *mcp_watch_response(const struct mcp_call *request, struct ex
 		(void)stream_share_take(&request->session->hub->remote_streams, &watch->share,
 					generation, exchange->upstream, request->caller.account);
 	editor_init(&watch->call.editor);
-	if (polls)
-		watch->handle = store_handle_of(
-			request->caller.account, request->envelope->tenant,
-			span_text(&watch->call.editor, SPAN_AT(request->message.params, "taskId")));
 	mcp_events_begin(&watch->events, MCP_MESSAGE_MAX);
 	buf_init(&watch->json, MCP_MESSAGE_MAX);
 	return &watch->filter;

@@ -20,15 +20,13 @@ enum {
 	RPC_SIGN_IN_REQUIRED = -32042, /* the host must open a URL before the tool can run */
 };
 
-#define MCP_MODERN	       "2026-07-28"
-#define MCP_LEGACY	       "2025-11-25"
-#define MCP_REMOTE_PACKAGE     "mcp-remote@0.15.1"
-#define MCP_META_SUBSCRIPTION  "io.modelcontextprotocol/subscriptionId"
-#define MCP_META_VERSION       "io.modelcontextprotocol/protocolVersion"
-#define MCP_META_CAPABILITIES  "io.modelcontextprotocol/clientCapabilities"
-#define MCP_META_CLIENT	       "io.modelcontextprotocol/clientInfo"
-#define MCP_ARGUMENT_OPERATION "counterfoil_operation"
-#define MCP_ARGUMENT_RETRY     "counterfoil_retry"
+#define MCP_MODERN	      "2026-07-28"
+#define MCP_LEGACY	      "2025-11-25"
+#define MCP_REMOTE_PACKAGE    "mcp-remote@0.15.1"
+#define MCP_META_SUBSCRIPTION "io.modelcontextprotocol/subscriptionId"
+#define MCP_META_VERSION      "io.modelcontextprotocol/protocolVersion"
+#define MCP_META_CAPABILITIES "io.modelcontextprotocol/clientCapabilities"
+#define MCP_META_CLIENT	      "io.modelcontextprotocol/clientInfo"
 
 /* Splits a byte stream into lines. `line.max` is the limit; blank lines are skipped. */
 struct mcp_framer {

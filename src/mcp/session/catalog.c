@@ -4,14 +4,13 @@
 #include "gate/caller/caller.h"
 #include "gate/tool_lists.h"
 #include "mcp/protocol/headers.h"
-#include "mcp/protocol/similar.h"
 #include "mcp/session/intercepted.h"
 #include "mcp/session/named.h"
 #include "mcp/session/stored_v1/call_hold.h"
 
 enum { TOOLS_MAX = 16384, PAGES_MAX = 256, LIST_TIMEOUT_MS = 10000 };
 
-enum { DEFAULTS_BYTES_MAX = 2 * 1024 * 1024 };
+enum { OUTPUT_BYTES_MAX = 2 * 1024 * 1024 };
 
 /* A remote server may have no way to announce changes. Listing also finds a lost session early. */
 enum { REMOTE_TTL_MS = 5000 };
@@ -32,22 +31,15 @@ bool mcp_tool_is_protected(const struct mcp_call *call, struct str name, unsigne
 	struct str server_name = str_from(call->session->hello.name);
 	bool is_unprotected = settings->undeclared == SETTINGS_UNDECLARED_PASS;
 	struct problem_facts unused;
-	struct mcp_kind kind;
 
 	if (settings_tool_action(settings, server_name, name) ||
 	    !settings_admits_tool(settings, server_name, name) ||
 	    mcp_approve_matches(&call->session->hello, name))
 		return true;
-	kind = mcp_tool_kind(settings, &call->session->hello, name, flags);
-	if (flags & TOOL_WRITES && mcp_once_matches(call->session, name))
-		kind = (struct mcp_kind){.is_chosen = true};
-	is_unprotected |= !kind.is_chosen && mcp_only_records(call->session) &&
-			  !(settings->protects_keyed && mcp_write_is_identified(call));
-	if (kind.is_read && !kind.is_by_name)
+	if (mcp_tool_kind(settings, &call->session->hello, name, flags).is_read)
 		return false;
-	if (kind.is_read && settings->undeclared != SETTINGS_UNDECLARED_DENY &&
-	    settings->mcp.without_token != SETTINGS_WITHOUT_TOKEN_REFUSE)
-		is_unprotected |= !mcp_write_is_identified(call);
+	is_unprotected |= mcp_only_records(call->session) &&
+			  !(settings->protects_keyed && mcp_write_is_identified(call));
 	/* A call that may not pass is refused in the flow. */
 	return !is_unprotected || !settings_admits_server(settings, server_name) ||
 	       mcp_tools_check_caller(call) || mcp_call_names_other_task(call) ||
@@ -177,8 +169,7 @@ static bool needs_output_schema(const struct mcp_call *call)
 	const struct action *action = settings_tool_action(
 		mcp_settings(call->session), str_from(call->session->hello.name), call->tool);
 
-	return mcp_is_version_2(call->session) && action &&
-	       (action->probe.get.len || action->lookup.get.len);
+	return action && (action->probe.get.len || action->lookup.get.len);
 }
 
 void mcp_catalog_load_missing(struct mcp_call *call)
@@ -193,29 +184,25 @@ void mcp_catalog_load_missing(struct mcp_call *call)
 	mcp_catalog_load(call->session, &call->editor, call->message.params);
 }
 
-/* Defaults are optional, so they leave room for the schemas that headers need. */
 static void keep_schema(struct mcp_catalog *catalog, struct tool *tool, struct str schema)
 {
-	bool has_defaults = schema.len <= MCP_SIMILAR_SCHEMA_MAX &&
-			    catalog->schemas.len < DEFAULTS_BYTES_MAX &&
-			    str_contains(schema, STR("\"default\""));
-
 	if (str_equal(schema, schema_of(catalog, tool)))
 		return;
 	tool->schema_at = catalog->schemas.len;
 	tool->schema_len = 0;
-	if ((has_defaults || str_contains(schema, STR(MCP_HEADER_KEYWORD))) &&
+	if (str_contains(schema, STR(MCP_HEADER_KEYWORD)) &&
 	    buf_append_str(&catalog->schemas, schema) == 0)
 		tool->schema_len = schema.len;
 }
 
+/* These are optional, so they leave room for the schemas that headers need. */
 static void keep_output(struct mcp_catalog *catalog, struct tool *tool, struct str schema)
 {
 	if (str_equal(schema, output_of(catalog, tool)))
 		return;
 	tool->output_at = catalog->schemas.len;
 	tool->output_len = 0;
-	if (catalog->schemas.len + schema.len < DEFAULTS_BYTES_MAX &&
+	if (catalog->schemas.len + schema.len < OUTPUT_BYTES_MAX &&
 	    buf_append_str(&catalog->schemas, schema) == 0)
 		tool->output_len = schema.len;
 }
@@ -226,7 +213,6 @@ void mcp_catalog_learn(struct mcp_session *session, struct editor *editor, struc
 	struct span_cursor item = {.rest = SPAN_AT(result, "tools")};
 	struct mcp_catalog *catalog = &session->catalog;
 
-	mcp_confirm_avoid(session, item.rest);
 	mcp_named_check_tools(session, editor, result);
 	while (!catalog->tools.is_spoiled && span_next(&item)) {
 		struct str name = span_text(editor, SPAN_AT(item.value, "name"));
@@ -237,8 +223,7 @@ void mcp_catalog_learn(struct mcp_session *session, struct editor *editor, struc
 
 		tool->flags |= mcp_tool_flags(item.value);
 		keep_schema(catalog, tool, SPAN_AT(item.value, "inputSchema"));
-		if (mcp_is_version_2(session))
-			keep_output(catalog, tool, SPAN_AT(item.value, "outputSchema"));
+		keep_output(catalog, tool, SPAN_AT(item.value, "outputSchema"));
 		if (!known && buf_append(&catalog->tools, &added, sizeof(added)) == 0)
 			*bucket = (uint16_t)(catalog->tools.len / sizeof(added));
 	}
@@ -331,9 +316,6 @@ bool mcp_call_names_other_task(const struct mcp_call *call)
 
 const char *mcp_tools_check_caller(const struct mcp_call *call)
 {
-	if (mcp_settings(call->session)->accounts.from == SETTINGS_ACCOUNTS_KEY &&
-	    !call->caller.credential.len && !mcp_is_version_2(call->session))
-		return "Restart the server with COUNTERFOIL_KEY.";
 	return caller_holds(call->session->hub->worker->gate, &call->caller)
 		       ? NULL
 		       : "The credential has expired or was revoked.";

@@ -11,8 +11,6 @@
 #include "gate/caller/stored_v1/former_caller.h"
 #include "gate/caller/tenant.h"
 #include "gate/known_keys.h"
-#include "gate/version_1/keyless.h"
-#include "gate/version_1/request_kind.h"
 #include "mcp/protocol/headers.h"
 
 #include <sodium.h>
@@ -49,17 +47,6 @@ enum problem mcp_identify(struct worker *worker, struct exchange *exchange,
 	return problem;
 }
 
-enum pattern_kind mcp_route_pattern(const struct settings *settings, struct exchange *exchange)
-{
-	return settings_is_version_2(settings) ? PATTERN_NONE : request_kind_pattern(exchange);
-}
-
-enum without_token mcp_route_mode(const struct policy *policy, const struct exchange *exchange)
-{
-	return settings_is_version_2(policy->settings) ? WITHOUT_TOKEN_AUTO
-						       : keyless_mode(policy, exchange->keyless);
-}
-
 static int64_t digest_url(const struct settings *settings, struct exchange *exchange,
 			  struct str host, const struct settings_url *url)
 {
@@ -81,7 +68,10 @@ static int64_t digest_url(const struct settings *settings, struct exchange *exch
 
 int64_t mcp_url_digest(const struct settings *settings, struct exchange *exchange)
 {
-	return digest_url(settings, exchange, exchange->keyless->host,
+	char host[HOST_TEXT_SIZE];
+
+	host_write(&interception_of(exchange)->destination.host, 0, host);
+	return digest_url(settings, exchange, str_from(host),
 			  &settings->upstreams[exchange->upstream].url);
 }
 
@@ -117,7 +107,7 @@ static void read_named(struct mcp_envelope *envelope, const struct header_reques
 	envelope->named.tenant = tenant.plain;
 }
 
-/* The same for a version 2 call, which may meet a key of version 1. False: out of memory. */
+/* For a call that may meet a key of version 1. False: out of memory. */
 static bool read_former(struct mcp_envelope *envelope, struct header_request subject,
 			struct exchange *exchange)
 {
@@ -162,9 +152,7 @@ static bool read_scope(struct mcp_envelope *envelope, const struct mcp_session *
 	tenant_identify(settings, &settings->upstreams[exchange->upstream], &exchange->request,
 			&caller);
 	envelope->is_signed = caller.evidence.signer != 0;
-	envelope->named.first_url = digest_first_url(session, exchange);
-	envelope->first_url =
-		settings_is_version_2(settings) ? envelope->named.first_url : session->url;
+	envelope->first_url = digest_first_url(session, exchange);
 	envelope->tenant =
 		(int64_t)((caller.evidence.tenant + (uint64_t)envelope->first_url) >> 1 | 1);
 	hasher_init(&hasher);
@@ -173,10 +161,6 @@ static bool read_scope(struct mcp_envelope *envelope, const struct mcp_session *
 	hasher_add_part(&hasher, caller.evidence.signer ? STR("") : caller.account);
 	header_digests_hash(&headers, 0, &hasher);
 	envelope->scope = hasher_end_number(&hasher) & INT64_MAX;
-	if (settings->named.has_keys || session->run->task_run.run || exchange->job.task.len)
-		envelope->named.user = principal_exchange_user(settings, exchange);
-	if (settings->named.has_keys || exchange->job.task.len)
-		read_named(envelope, &subject, &exchange->request, &headers);
 	return !known_keys_have_version_1(settings) || read_former(envelope, subject, exchange);
 }
 
@@ -236,7 +220,6 @@ static bool copy_request(struct mcp_envelope *envelope, const struct settings *s
 
 struct mcp_envelope *mcp_envelope_new(struct mcp_session *session, struct exchange *exchange)
 {
-	const struct policy policy = policy_of_exchange(mcp_settings(session), exchange, NULL);
 	struct mcp_envelope *envelope = calloc(1, sizeof(*envelope));
 	const struct http_request whole = exchange->request;
 	bool is_complete;
@@ -246,12 +229,8 @@ struct mcp_envelope *mcp_envelope_new(struct mcp_session *session, struct exchan
 	envelope->holders = 1;
 	envelope->arrived_ms = env_wall_ms(session->loop->env);
 	arena_init(&envelope->mem, ENVELOPE_MEMORY);
-	envelope->is_guarded = mcp_route_pattern(policy.settings, exchange) == PATTERN_GUARD &&
-			       session->is_route_guarded;
-	envelope->is_once = mcp_route_pattern(policy.settings, exchange) == PATTERN_ONCE;
-	envelope->is_observed = mcp_route_mode(&policy, exchange) == WITHOUT_TOKEN_OBSERVE;
 	is_complete = hide_headers(exchange, "Content-Encoding") && /* a write is sent decoded */
-		      copy_request(envelope, policy.settings, exchange) &&
+		      copy_request(envelope, mcp_settings(session), exchange) &&
 		      hide_headers(exchange, "Mcp-*") && read_scope(envelope, session, exchange);
 	exchange->request = whole;
 	if (is_complete)

@@ -44,7 +44,6 @@ struct mcp_http {
 	struct loop_post completion;
 	int status; /* 0: abort */
 	struct buf body;
-	int64_t result_op; /* the operation whose result that is, outside a run; or 0 */
 
 	/* An intercepted server's own response, which replaces the gateway's. */
 	struct {
@@ -86,8 +85,5 @@ void mcp_http_dispatch(struct mcp_http *http);
 void mcp_http_attach(struct mcp_http *http, struct mcp_call *call);
 /* `error` is empty for a result. False: the client does not get it. */
 bool mcp_http_respond(struct mcp_call *call, struct str line, struct str error);
-
-/* On the accepting worker, just before the response is written. */
-void mcp_http_await_ack(struct mcp_http *http);
 
 #endif

@@ -199,10 +199,8 @@ static void on_completion(struct loop_post *post)
 {
 	struct mcp_http *http = list_entry(post, struct mcp_http, completion);
 
-	if (!http->exchange->is_ended) {
-		mcp_http_await_ack(http);
+	if (!http->exchange->is_ended)
 		write_response(http);
-	}
 	buf_fini(&http->body); /* the connection has copied what is unsent */
 	release(http);
 }

@@ -50,26 +50,7 @@ struct mcp_session *mcp_intercepted_open(struct mcp_hub *hub, struct exchange *e
 	else
 		snprintf(hello->name, sizeof(hello->name), "%.*s-%08x", HOST_IN_NAME_MAX,
 			 session->run->destination.host.name, (unsigned)session->url);
-	if (session->is_central) { /* it has no patterns, and is one connection on all gateways */
-		struct hasher hasher = hasher_of(session->run->run);
-
-		hasher_add_part(&hasher, caller->credential);
-		session->repeats.connection = hasher_end_number(&hasher);
-		return session;
-	}
-	request_patterns_of_tools(session->run->patterns, PATTERN_READ, hello->read_patterns);
-	request_patterns_of_tools(session->run->patterns, PATTERN_GUARD, hello->guard_patterns);
-	request_patterns_of_tools(session->run->patterns, PATTERN_REPEATABLE,
-				  hello->repeatable_patterns);
-	request_patterns_of_tools(session->run->patterns, PATTERN_IDEMPOTENT,
-				  hello->idempotent_patterns);
 	return session;
-}
-
-bool mcp_once_matches(const struct mcp_session *session, struct str tool)
-{
-	return session->run &&
-	       request_patterns_match_tool(session->run->patterns, PATTERN_ONCE, tool.at);
 }
 
 struct mcp_client *mcp_intercepted_client(struct mcp_session *session, int64_t scope)
@@ -106,7 +87,8 @@ void mcp_intercepted_note_client(const struct mcp_call *request)
 	}
 }
 
-struct str mcp_client_id_key(struct editor *editor, struct str session_id, struct str id)
+/* Request ids are unique only within a client's MCP session. */
+static struct str mcp_client_id_key(struct editor *editor, struct str session_id, struct str id)
 {
 	struct str key = mcp_id_key(editor, id);
 
@@ -154,8 +136,6 @@ bool mcp_intercepted_cancel(struct mcp_call *cancellation)
 			mcp_write_cancel(call, editor, &cancellation->message);
 		}
 	}
-	if (!is_write)
-		mcp_repeat_note_cancel(session, key);
 	/* It may be for a write on another gateway, or without a session ID, of another account. */
 	return is_write || has_peers(session) || (session->is_central && !sender->session_id.len);
 }
@@ -233,11 +213,22 @@ void mcp_intercepted_review(struct mcp_session *session)
 	}
 }
 
+void mcp_intercepted_note_response(struct mcp_call *response)
+{
+	struct str key = mcp_id_key(&response->editor, response->message.id);
+
+	list_for_each_entry (struct mcp_rpc, rpc, &response->session->rpcs, link) {
+		if (rpc->envelope && str_equal(rpc->question_key, key) &&
+		    str_equal(rpc->envelope->session_id, response->envelope->session_id))
+			rpc->question_key = STR("");
+	}
+}
+
 /* Only a client in the same MCP session can respond to the server. */
 static bool send_to_client(const struct mcp_rpc *origin, struct str line)
 {
 	list_for_each_entry (const struct mcp_call, call, &origin->session->calls, link) {
-		if (mcp_call_awaits(call, origin) && mcp_has_credential_of(call, origin) &&
+		if (mcp_call_awaits(call, origin) &&
 		    str_equal(call->envelope->session_id, origin->envelope->session_id) &&
 		    mcp_http_event(call->http, line))
 			return true;
@@ -251,10 +242,8 @@ void mcp_intercepted_relay(struct mcp_rpc *origin, const struct mcp_message *mes
 
 	editor_init(&editor);
 	if (span_is(message->method, "notifications/progress")) {
-		origin->consent.has_progressed = true;
 		mcp_waiters_send_progress(origin, message->text);
 	} else if (send_to_client(origin, message->text)) {
-		mcp_decline_note_request(origin->session, &editor, message, origin);
 		if (message->id.len)
 			origin->question_key =
 				arena_str(&origin->envelope->mem, mcp_id_key(&editor, message->id));

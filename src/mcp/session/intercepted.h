@@ -24,18 +24,15 @@ struct mcp_envelope {
 	struct str session_id; /* the client's; or empty */
 	struct task_attempt job;
 	int64_t scope;	    /* digest of its credential and other compared headers */
-	int64_t first_url;  /* digest of its URL; in version 2, as it was before moved_from */
+	int64_t first_url;  /* digest of its URL, as it was before moved_from */
 	int64_t tenant;	    /* digest of its URL and tenant headers */
 	int64_t arrived_ms; /* Unix time */
-	bool is_guarded;    /* its route matches a --guard pattern */
-	bool is_once;	    /* or a --once pattern */
-	bool is_observed, is_modern;
+	bool is_modern;
 	bool needs_no_client; /* the gateway's own session would send the same request */
 	bool is_signed;	      /* so it is valid for no other body */
 	struct list link;     /* in session->deletes */
 	struct {
 		uint64_t tenant, guessed_tenant, ignored_tenant;
-		int64_t first_url; /* digest of its URL before moved_from */
 		int64_t credential, user;
 	} named; /* see request_input; the same whether or not the server is declared */
 };
@@ -48,9 +45,6 @@ void mcp_envelope_drop(struct mcp_envelope *envelope);
 void mcp_envelope_write_common(const struct mcp_envelope *envelope, struct buf *out);
 /* Of the request's URL, without a final slash or a credential in the query. */
 int64_t mcp_url_digest(const struct settings *settings, struct exchange *exchange);
-/* The run's pattern for the request, and its without_token. Version 2 has neither. */
-enum pattern_kind mcp_route_pattern(const struct settings *settings, struct exchange *exchange);
-enum without_token mcp_route_mode(const struct policy *policy, const struct exchange *exchange);
 /* Like caller_identify(), but no Mcp-* header passes for a credential. */
 enum problem mcp_identify(struct worker *worker, struct exchange *exchange,
 			  struct caller *out_caller, struct problem_facts *out_refusal);
@@ -63,8 +57,6 @@ struct mcp_session *mcp_intercepted_find(struct mcp_hub *hub, const struct inter
 struct mcp_session *mcp_intercepted_open(struct mcp_hub *hub, struct exchange *exchange,
 					 int64_t url, const struct settings_mcp_server *declared,
 					 const struct caller *caller);
-/* Does a --once tool:GLOB of its run match? `tool` ends in a NUL. */
-bool mcp_once_matches(const struct mcp_session *session, struct str tool);
 /* NULL if the session does not know this credential. */
 struct mcp_client *mcp_intercepted_client(struct mcp_session *session, int64_t scope);
 /* A credential that appears only after a call may be the refreshed token of the same client. */
@@ -74,6 +66,8 @@ void mcp_intercepted_note_client(const struct mcp_call *request);
 /* Each of these returns true if the server must not get the client's request now. */
 bool mcp_intercepted_cancel(struct mcp_call *cancellation);
 bool mcp_intercepted_delete(struct mcp_session *session, struct mcp_envelope *delete);
+/* The client has sent its response to a request of the server. */
+void mcp_intercepted_note_response(struct mcp_call *response);
 /* A request or notification on the response stream of `origin`. */
 void mcp_intercepted_relay(struct mcp_rpc *origin, const struct mcp_message *message);
 /* The head of the response to a client's own POST. */
@@ -82,8 +76,6 @@ void mcp_intercepted_head(struct mcp_http *http, const struct settings *settings
 /* Whether that response, which is complete, shows that the tool did not run. */
 bool mcp_intercepted_is_refusal(const struct mcp_envelope *envelope, int status, struct str body);
 void mcp_intercepted_review(struct mcp_session *session);
-/* Request ids are unique only within a client's MCP session. */
-struct str mcp_client_id_key(struct editor *editor, struct str session_id, struct str id);
 
 /* intercept.c: gate.intercept_mcp. `is_classified`: by the `reads` or `graphql` settings. */
 bool mcp_intercept(struct worker *worker, struct exchange *exchange, bool is_classified,
@@ -95,7 +87,7 @@ bool mcp_intercept(struct worker *worker, struct exchange *exchange, bool is_cla
  */
 bool mcp_scan_body(struct exchange *exchange, struct str coding, const char *refusal);
 
-/* What happens to a tools/list result. An extended one also gains the confirmation tool. */
+/* What happens to a tools/list result. An extended one also loses the tools that need MCP tasks. */
 enum mcp_list_use {
 	MCP_LIST_IGNORED,
 	MCP_LIST_LEARNED,
@@ -107,7 +99,7 @@ enum mcp_list_use {
 struct pass_filter *mcp_watch_response(const struct mcp_call *request, struct exchange *exchange,
 				       enum mcp_list_use list);
 
-/* intercept_record.c: records the unnamed calls in `body`. Takes `inner`, which may be NULL. */
+/* intercept_record.c: records the undeclared calls in `body`. Takes `inner`, which may be NULL. */
 struct pass_filter *mcp_record_response(struct mcp_call *request, struct exchange *exchange,
 					struct str body, struct pass_filter *inner);
 
@@ -120,19 +112,14 @@ struct report_place mcp_report_place(const struct mcp_session *session, struct s
 /* report.c: the run's report. These ignore the calls of other servers. */
 void mcp_report_claim(struct mcp_call *call);
 /* Before the response is sent, because the run may end as soon as its client has that. */
-void mcp_report_result(struct mcp_call *call, bool is_delivered);
-/* The same for version 2, also for a wrapper in a run. */
 void mcp_report_declared(struct mcp_call *call);
-/* When any call enters the flow, and before each step of a version 2 call. */
+/* When any call enters the flow, and before each of its steps. */
 void mcp_report_begin(const struct mcp_call *call);
 void mcp_report_step(const struct mcp_call *call);
 /* For face.review. */
 bool mcp_report_review(struct request *request);
 /* See declared_error_advice(). */
 struct str mcp_result_error_advice(const struct mcp_call *call);
-/* Lists the call if it ran although it repeats an earlier one. Also for a wrapper in a task. */
-void mcp_report_duplicate(const struct mcp_call *call, const struct report_place *place,
-			  struct run_report *report);
 void mcp_report_unprotected(const struct mcp_session *session, struct str tool);
 
 static inline bool mcp_is_handshake(const struct mcp_message *message)
@@ -158,14 +145,6 @@ static inline int64_t mcp_sender_scope(const struct mcp_call *call)
 {
 	return call->envelope && call->envelope->needs_no_client ? MCP_SCOPE_GATEWAY
 								 : mcp_call_scope(call);
-}
-
-/* Whether `call` may see what the server sends in response to `rpc`. In version 2, only its own
- * caller waits for a write. */
-static inline bool mcp_has_credential_of(const struct mcp_call *call, const struct mcp_rpc *rpc)
-{
-	return !call->envelope || mcp_call_is_version_2(call) || !rpc->scope ||
-	       rpc->scope == call->envelope->scope;
 }
 
 #endif

@@ -3,7 +3,6 @@ sources += files(
   'catalog.c',
   'child.c',
   'envelope.c',
-  'http_receipt.c',
   'http_response.c',
   'hub_call.c',
   'input_end.c',
@@ -21,5 +20,4 @@ sources += files(
   'server.c',
   'session.c',
   'stored_v1/call_hold.c',
-  'summary.c',
-  'version_1/tool_name.c')
+  'summary.c')

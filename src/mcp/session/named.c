@@ -1,40 +1,12 @@
-/* Matches a session's tools with the patterns of --only, and reads their results (see named.h). */
+/* Matches a session's tools with the file's actions, and reads their results (see named.h). */
 #include "mcp/session/named.h"
 
 #include "core/rules/response.h"
 #include "gate/tool_lists.h"
 
-const struct named_pattern *mcp_named_pattern(const struct mcp_session *session, struct str tool,
-					      enum pattern_fit *out_fit)
-{
-	const struct settings *settings = mcp_settings(session);
-	const struct named_pattern *own = mcp_tool_pattern(settings, tool, out_fit), *route;
-
-	if (!session->named_route || (own && own->unique.count))
-		return own;
-	route = &settings->named.patterns[session->named_route - 1];
-	*out_fit = FIT_EXACT;
-	return route;
-}
-
-bool mcp_named_has_key(const struct mcp_session *session, struct str tool)
-{
-	const struct settings *settings = mcp_settings(session);
-	struct policy policy = policy_of(
-		settings, settings_tool_action(settings, str_from(session->hello.name), tool));
-	enum pattern_fit unused;
-
-	policy_use_pattern(&policy, mcp_named_pattern(session, tool, &unused));
-	return policy_has_named_key(&policy);
-}
-
 bool mcp_only_records(const struct mcp_session *session)
 {
-	const struct settings *settings = mcp_settings(session);
-
-	return settings->undeclared == SETTINGS_UNDECLARED_RECORD &&
-	       (!session->has_profile || settings_is_version_2(settings)) &&
-	       !session->named_route && !session->is_route_guarded;
+	return mcp_settings(session)->undeclared == SETTINGS_UNDECLARED_RECORD;
 }
 
 static bool has_line(struct str lines, struct str wanted)
@@ -77,21 +49,20 @@ void mcp_named_check_tools(struct mcp_session *session, struct editor *editor, s
 	struct buf notice;
 
 	remember_tools(session, editor, result);
-	if (!(settings->named.has_keys || settings_is_version_2(settings)) || session->is_pooled ||
-	    session->hello.protocol < ATTACH_PROTOCOL_4 || !span_opens(tool.rest, '['))
+	if (session->is_pooled || !span_opens(tool.rest, '['))
 		return;
 	while (span_next(&tool))
-		session->matched_patterns |=
+		session->matched_actions |=
 			mcp_tool_matches(settings, session->hello.name,
 					 span_text(editor, SPAN_AT(tool.value, "name")));
 	if (span_text(editor, SPAN_AT(result, "nextCursor")).len)
 		return;
 	buf_init(&notice, MCP_NOTICE_SIZE);
-	mcp_write_unmatched(settings, session->hello.name, session->matched_patterns, &notice);
+	mcp_write_unmatched(settings, session->hello.name, session->matched_actions, &notice);
 	if (notice.len)
 		send(session->control_fd, notice.at, notice.len, MSG_NOSIGNAL | MSG_DONTWAIT);
 	buf_fini(&notice);
-	session->matched_patterns = UINT64_MAX;
+	session->matched_actions = UINT64_MAX;
 }
 
 enum response_error mcp_result_denial(struct str result)

@@ -1,16 +1,8 @@
 /*
  * Edits what client and server offer each other. Tasks and unknown protocol revisions are removed,
- * because a write could complete outside its response. A server with write tools gains the
- * confirmation tool, or each of them the two retry arguments.
+ * because a write could complete outside its response.
  */
 #include "mcp/session/named.h"
-
-static const char operation_schema[] =
-	"{\"type\":\"string\",\"description\":\"Normally omit this. To retry or repeat an earlier "
-	"call, give the operation id from its response.\"}";
-static const char retry_schema[] =
-	"{\"type\":\"string\",\"description\":\"Normally omit this. With " MCP_ARGUMENT_OPERATION
-	": 'same' (default) fetches that call's result; 'again' deliberately runs it once more.\"}";
 
 struct str mcp_version_error(struct editor *editor, struct str requested)
 {
@@ -58,27 +50,11 @@ static struct str adapt_version(struct mcp_call *call, struct str version)
 	return mcp_is_too_new(&call->editor, version) ? STR("") : version;
 }
 
-struct str mcp_add_retry_arguments(struct editor *editor, struct str tool)
-{
-	tool = span_put(editor, tool,
-			SPAN_PATH("inputSchema", "properties", MCP_ARGUMENT_OPERATION),
-			str_from(operation_schema));
-	return span_put(editor, tool, SPAN_PATH("inputSchema", "properties", MCP_ARGUMENT_RETRY),
-			str_from(retry_schema));
-}
-
 static struct str adapt_tool(struct mcp_call *call, struct str tool)
 {
-	struct editor *editor = &call->editor;
-	struct str name = span_text(editor, SPAN_AT(tool, "name"));
-
 	if (span_is(SPAN_AT(tool, "execution", "taskSupport"), "required"))
 		return mcp_passes_extensions(call->session) ? tool : STR("");
-	if (!name.len || mcp_is_version_2(call->session) ||
-	    !mcp_tool_is_protected(call, name, mcp_tool_flags(tool)))
-		return tool;
-	call->session->repeats.has_write_tool |= !mcp_named_has_key(call->session, name);
-	return mcp_confirm_is_by_tool(call) ? tool : mcp_add_retry_arguments(editor, tool);
+	return tool;
 }
 
 /* Maps the items of an array member, and drops those that become empty. */
@@ -107,7 +83,7 @@ static struct str adapt_items(struct mcp_call *call, struct str result, const ch
 struct str mcp_adapt_tools(struct mcp_call *call, struct str result)
 {
 	mcp_named_check_tools(call->session, &call->editor, result);
-	return mcp_confirm_offer(call, adapt_items(call, result, "tools", adapt_tool));
+	return adapt_items(call, result, "tools", adapt_tool);
 }
 
 struct str mcp_adapt_result(struct mcp_call *call, struct str result)

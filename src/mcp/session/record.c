@@ -4,23 +4,24 @@
 #include "core/payload.h"
 #include "gate/caller/random_key.h"
 #include "gate/http/trace.h"
-#include "gate/report/version_1/replay_report.h"
+#include "gate/report/run_history.h"
 #include "mcp/protocol/recognise.h"
 #include "mcp/protocol/similar.h"
 #include "mcp/session/intercepted.h"
 
-static struct mcp_kind kind_of(const struct mcp_call *call)
+static bool is_read(const struct mcp_call *call)
 {
 	const struct mcp_session *session = call->session;
 
 	return mcp_tool_kind(mcp_settings(session), &session->hello, call->tool,
-			     mcp_catalog_flags(session, call->tool));
+			     mcp_catalog_flags(session, call->tool))
+		.is_read;
 }
 
 bool mcp_record_is_due(const struct mcp_call *call)
 {
 	return mcp_only_records(call->session) && span_is(call->message.method, "tools/call") &&
-	       call->tool.len && !kind_of(call).is_read;
+	       call->tool.len && !is_read(call);
 }
 
 struct recording *mcp_record_call(struct mcp_call *call)
@@ -36,7 +37,6 @@ struct recording *mcp_record_call(struct mcp_call *call)
 	policy = policy_of_tool(settings, NULL, &mcp_transport,
 				arena_printf(mem, SETTINGS_MCP_PREFIX "%s", server));
 	write.path = tool_call_path(str_from(server), call->tool, mem);
-	write.is_idempotent = kind_of(call).repeat == REPEAT_IDEMPOTENT;
 	if (settings->preview.requests)
 		write.summary = mcp_write_summary(&call->editor,
 						  SPAN_AT(call->message.params, "arguments"));
@@ -44,7 +44,7 @@ struct recording *mcp_record_call(struct mcp_call *call)
 }
 
 /* A key that is not random tells two intended calls apart. */
-static void add_digests(struct mcp_call *call, struct recorded_write *write)
+static void hash_content(struct mcp_call *call, struct recorded_write *write)
 {
 	struct str arguments = SPAN_AT(call->message.params, "arguments");
 	struct str key = mcp_write_given_key(call);
@@ -58,11 +58,9 @@ static void add_digests(struct mcp_call *call, struct recorded_write *write)
 	hasher_add_part(&hasher, key_is_uuid(key) || key_is_hex(key) ? STR("") : key);
 	hasher_add_number(&hasher, (uint64_t)(call->envelope ? call->envelope->tenant
 							     : call->session->hello.server));
-	hasher_add_number(&hasher, mcp_similar_digest(&scratch, arguments, STR("")));
+	hasher_add_number(&hasher, mcp_similar_digest(&scratch, arguments));
 	hasher_end(&hasher, &write->content);
 	editor_fini(&scratch);
-	write->headers = (uint32_t)hash_to_int(arguments);
-	write->sender = (uint32_t)(mcp_call_scope(call) ^ hash_to_int(key));
 }
 
 /* A local call is counted and listed at once, because its run may end before it does. */
@@ -108,7 +106,6 @@ struct recording *mcp_record_begin(struct mcp_call *call, struct recorded_write 
 	write->has_key = mcp_write_given_key(call).len > 0;
 	write->enclosing = enclosing ? enclosing->report : NULL;
 	write->place = mcp_report_place(session, call->tool);
-	write->task = run ? run->task_run : attach_task_run(&session->hello, call->caller.account);
 	write->attempt = (struct store_attempt){
 		.run = run ? run->run : call->run,
 		.client = run ? run->client : call->client_name,
@@ -116,20 +113,14 @@ struct recording *mcp_record_begin(struct mcp_call *call, struct recorded_write 
 		.step = span_text(editor, SPAN_AT(meta, "io.counterfoil/step")),
 		.trace = trace_id_read(span_text(editor, SPAN_AT(meta, "traceparent"))),
 	};
-	write->repeat = (struct store_repeat){.match = MATCH_KEY,
-					      .scope = mcp_call_scope(call),
-					      .group = session->hello.directory};
 	if (run && call->envelope && call->envelope->job.task.len) {
-		write->task = interception_job(run, call->envelope->job);
 		write->attempt.task = call->envelope->job.task;
-		if (call->envelope->job.attempt.len || !mcp_is_version_2(session))
+		if (call->envelope->job.attempt.len)
 			write->attempt.run = call->envelope->job.attempt;
-		write->repeat.job = hash_to_int(call->envelope->job.task);
 	}
-	add_digests(call, write);
+	hash_content(call, write);
 	/* A further round of a call has the same arguments. */
-	if (mcp_is_version_2(session) && (run || enclosing) &&
-	    !mcp_is_given(SPAN_AT(call->message.params, "requestState")) &&
+	if ((run || enclosing) && !mcp_is_given(SPAN_AT(call->message.params, "requestState")) &&
 	    !mcp_is_given(SPAN_AT(call->message.params, "inputResponses")))
 		return begin_compared(call, *write, enclosing);
 	return recording_begin(session->hub->worker, write);
@@ -163,10 +154,8 @@ void mcp_record_report(const struct mcp_session *session, const struct report_it
 {
 	const struct hub_report *run = line ? mcp_task_find_run(session) : NULL;
 
-	if (!run)
-		return;
-	run_report_add(run->report, line);
-	atomic_fetch_add(&run->report->repeats, line->kind == REPORT_UNNAMED);
+	if (run)
+		run_report_add(run->report, line);
 }
 
 static bool is_protected(void *owner, struct str tool)

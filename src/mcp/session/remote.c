@@ -171,11 +171,11 @@ static void on_head(struct call *call)
 	int status = call->answer.status;
 
 	fetch->is_event_stream = status == 200 && sse_is_stream(lines);
-	if (fetch->rpc)
+	if (fetch->rpc) {
 		fetch->rpc->http_status = status;
-	if (fetch->rpc && mcp_is_version_2(session))
 		fetch->rpc->retry_after_s =
 			forward_retry_after_s(lines, env_wall_ms(session->loop->env));
+	}
 	if (own_post(fetch))
 		mcp_intercepted_head(own_post(fetch), fetch->generation->settings, &call->answer);
 	/* Servers without a route for GET respond to it with 404, too. */
@@ -281,15 +281,6 @@ static const char *explain_silence(const struct mcp_fetch *fetch)
 	return "The server sent no JSON-RPC response.";
 }
 
-/* Its retry will not be blocked, so the client needs no advice. */
-static bool relays_failure(const struct mcp_fetch *fetch)
-{
-	const struct request *request = own_post(fetch) ? fetch->rpc->call->request : NULL;
-
-	return request &&
-	       (request->input.observes_repeats || request->input.repeat_kind == REPEAT_IDEMPOTENT);
-}
-
 static void fail_request(const struct mcp_fetch *fetch, enum sending sending)
 {
 	const char *refusal = refusal_of(fetch);
@@ -299,12 +290,9 @@ static void fail_request(const struct mcp_fetch *fetch, enum sending sending)
 		refusal = "The server could not be reached. See the gateway's log.";
 	if (fetch->envelope && refusal && fetch->call.is_unreachable)
 		fetch->rpc->unreachable = unreachable_cause(&fetch->call);
-	if (refusal || fetch->call.answer.status == 202 || relays_failure(fetch) ||
-	    (mcp_is_version_2(fetch->session) && sending == SENDING_ANSWERED &&
-	     fetch->call.answer.status >= 400))
+	if (refusal || fetch->call.answer.status == 202 ||
+	    (sending == SENDING_ANSWERED && fetch->call.answer.status >= 400))
 		relay_status(fetch);
-	if (!refusal && relays_failure(fetch))
-		own_post(fetch)->relayed.is_broken = sending != SENDING_ANSWERED;
 	log_begin(&line, fetch->session->loop->log, LOG_WARNING, "mcp-request-failed");
 	log_text(&line, "server", fetch->session->hello.name);
 	log_int(&line, "status", fetch->call.answer.status);
@@ -483,7 +471,7 @@ static void write_headers(struct mcp_fetch *fetch, const struct mcp_message *mes
 {
 	const struct mcp_call *call = fetch->rpc ? fetch->rpc->call : NULL;
 
-	if (fetch->envelope && call && !call->is_confirmed_by_tool) {
+	if (fetch->envelope && call) {
 		buf_append_str(&fetch->headers, fetch->envelope->headers);
 		return;
 	}

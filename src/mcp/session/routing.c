@@ -128,8 +128,6 @@ static void relay_progress(struct mcp_session *session, struct editor *editor,
 	struct mcp_rpc *rpc =
 		mcp_rpc_find_progress(session, editor, SPAN_AT(message->params, "progressToken"));
 
-	if (rpc)
-		rpc->consent.has_progressed = true;
 	if (rpc && rpc->is_write)
 		mcp_waiters_send_progress(rpc, message->text);
 	else if (rpc && rpc->call)
@@ -177,7 +175,5 @@ void mcp_server_relay(struct mcp_session *session, const struct mcp_message *mes
 		mcp_server_forget_request(session, &editor, SPAN_AT(message->params, "requestId"));
 	if (message->id.len && is_relayed && !span_is(message->method, "ping"))
 		note_question(session, origin);
-	if (message->id.len)
-		mcp_decline_note_request(session, &editor, message, origin);
 	editor_fini(&editor);
 }

@@ -125,7 +125,6 @@ void mcp_rpc_drop(struct mcp_rpc *rpc)
 
 void mcp_rpc_finish(struct mcp_rpc *rpc, enum sending sending, const struct mcp_message *response)
 {
-	mcp_trace_stop(rpc->session, rpc->trace, sending);
 	mcp_rpc_drop(rpc);
 	rpc->done(rpc, sending, response);
 }

@@ -8,7 +8,6 @@
 #include "gate/run_report.h"
 #include "mcp/process/channel.h"
 
-struct call_trace;
 struct mcp_call;
 struct mcp_envelope;
 struct mcp_fetch;
@@ -25,13 +24,6 @@ enum mcp_server_kind {
 	MCP_SERVER_OWN, /* the gateway's own tools */
 };
 
-/* What the user was asked during a write, in all of its rounds. */
-struct mcp_consent {
-	unsigned asked, refused;
-	int64_t open_question; /* digest of the request's id, if this write certainly sent it */
-	bool has_progressed;
-};
-
 /* One request to the server. Zero it and fill the first part. */
 struct mcp_rpc {
 	/* `response` is valid during the call, and NULL unless `sending` is SENDING_ANSWERED. */
@@ -43,7 +35,7 @@ struct mcp_rpc {
 
 	const char *failure;		/* why there is no response; a constant */
 	int http_status;		/* of a remote server's response */
-	int retry_after_s;		/* of that response, if positive; only in version 2 */
+	int retry_after_s;		/* of that response, if positive */
 	enum report_detail unreachable; /* why it could not connect to that server; or 0 */
 	int64_t scope;			/* whose it is, at an intercepted server; otherwise 0 */
 
@@ -61,10 +53,8 @@ struct mcp_rpc {
 	struct loop_timer question; /* runs while the server waits for the client's response */
 	struct str question_key;    /* the id of that request, at an intercepted server */
 	bool is_stopped;	    /* by the user */
-	struct mcp_consent consent;
-	struct call_trace *trace; /* the owner's; or NULL */
-	void *tapped;		  /* set by a drill's tap, which then gets the response */
-	bool is_delayed;	  /* that tap has taken over `timeout` and `held` */
+	void *tapped;		    /* set by a drill's tap, which then gets the response */
+	bool is_delayed;	    /* that tap has taken over `timeout` and `held` */
 };
 
 /* rpc.c. `done` runs once, and never inside these calls. A timeout of 0 means none. */

@@ -117,10 +117,6 @@ void mcp_call_free(struct mcp_call *call)
 	session->call_bytes -= call->size;
 	session->used_ms = session->loop->now_ms;
 	mcp_envelope_drop(call->envelope);
-	if (call->trace)
-		call_trace_drop(call->trace);
-	if (call->retried)
-		call_trace_drop(call->retried);
 	arena_fini(&call->request_mem);
 	editor_fini(&call->editor);
 	free(call);
@@ -222,8 +218,6 @@ static void classify(struct mcp_call *call)
 	struct mcp_session *session = call->session;
 	const char *mismatch = NULL;
 
-	if (!mcp_is_version_2(session) && !mcp_confirm_read(call))
-		return;
 	call->tool_flags = mcp_catalog_flags(session, call->tool);
 	if (session->is_shared && !session->run)
 		mismatch = mcp_params_check(&call->editor, mcp_catalog_schema(session, call->tool),
@@ -362,13 +356,8 @@ void mcp_session_notify(struct mcp_session *session, struct editor *editor,
 	bool is_forwarded = !span_is(message->method, "notifications/cancelled") ||
 			    cancel(session, editor, message);
 
-	if (span_is(message->method, "notifications/cancelled") && !session->is_shared)
-		mcp_repeat_note_cancel(session,
-				       mcp_id_key(editor, SPAN_AT(message->params, "requestId")));
-	if (!message->method.len) {
+	if (!message->method.len)
 		mcp_server_forget_request(session, editor, message->id);
-		mcp_decline_note_response(session, editor, STR(""), message);
-	}
 	session->is_ready |= span_is(message->method, "notifications/initialized");
 	if (is_forwarded && is_allowed(session))
 		mcp_server_notify(session, message->text, http);
@@ -399,7 +388,7 @@ static void on_client_line(void *owner, struct str line, bool is_cut)
 	    is_allowed(session) && mcp_record_admits(session, line))
 		code = 0;
 	if (code == RPC_PARSE_ERROR && !is_cut)
-		why = wording_unreadable_message(mcp_settings(session), line, why, &editor.mem);
+		why = wording_unreadable_message(line, why, &editor.mem);
 	if (code ? session->client.framer.is_refused
 		 : message.method.len && message.id.len && !mcp_buffers_admit(session))
 		error = mcp_error(&editor, RPC_INTERNAL_ERROR, MEMORY_EXHAUSTED);
@@ -488,8 +477,6 @@ static void close_session(struct mcp_session *session)
 	if (!mcp_server_close(session) || !is_client_closed || session->call_count)
 		return;
 	mcp_run_end(session);
-	mcp_confirm_fini(session);
-	mcp_trace_close(session);
 	loop_task_cancel(&session->review);
 	list_remove(&session->sweeper.link);
 	list_remove(&session->link);
@@ -575,7 +562,6 @@ void mcp_session_open(struct mcp_session *session)
 	};
 	mcp_channel_open(&session->client, session->pipes[MCP_FROM_CLIENT],
 			 session->pipes[MCP_TO_CLIENT]);
-	mcp_trace_open(session);
 	mcp_server_open(session);
 	session->sweeper.sweep = sweep;
 	loop_add_sweeper(session->loop, &session->sweeper);

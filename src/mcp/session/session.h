@@ -9,11 +9,9 @@
 #include "attach/hub.h"
 #include "gate/flow/request.h"
 #include "gate/project.h"
-#include "gate/version_1/call_trace.h"
 #include "mcp/process/scope.h"
 #include "mcp/session/buffers.h"
 #include "mcp/session/kind.h"
-#include "mcp/session/repeat.h"
 #include "mcp/session/server.h"
 
 enum { MCP_RUN_BUCKETS = 1021 };
@@ -25,12 +23,7 @@ struct mcp_hub {
 	struct list sessions;
 	struct list by_run[MCP_RUN_BUCKETS]; /* the intercepted ones */
 	struct list writes;		     /* calls in the flow, oldest first */
-	struct mcp_warnings warnings;
-	struct mcp_unread cancelled, reset;		/* what the client did after the response */
-	_Atomic int64_t unacknowledged[MCP_UNREAD_MAX]; /* a ring of operations; any worker */
-	atomic_uint unacknowledged_count;
-	struct call_traces traces;
-	unsigned child_count; /* including those that are stopping */
+	unsigned child_count;		     /* including those that are stopping */
 	struct fair_pool remote_streams;
 	_Atomic(const char *) console, version; /* its URL, and the release; NULL during start-up */
 	atomic_bool has_given_up;		/* limits.drain_timeout has passed */
@@ -44,9 +37,9 @@ struct mcp_catalog {
 	enum mcp_catalog_state state;
 	struct buf tools;
 	uint16_t buckets[MCP_CATALOG_BUCKETS]; /* by name: a position in `tools`, from 1; or 0 */
-	struct buf schemas; /* of the tools that have defaults or mirror arguments in headers */
-	struct buf names;   /* of the tools in any list so far, for gate/tool_lists.h */
-	struct buf request; /* tools/list, without id and cursor */
+	struct buf schemas;		       /* of the tools that mirror arguments in headers */
+	struct buf names;	       /* of the tools in any list so far, for gate/tool_lists.h */
+	struct buf request;	       /* tools/list, without id and cursor */
 	struct mcp_envelope *envelope; /* of the call that needed the list; or NULL */
 	struct mcp_rpc rpc;
 	unsigned pages;
@@ -54,7 +47,7 @@ struct mcp_catalog {
 	struct loop_timer timeout;
 };
 
-enum { MCP_CLIENTS_MAX = 64, MCP_DUPLICATES_MAX = 32 };
+enum { MCP_CLIENTS_MAX = 64 };
 
 /* One credential that was used with an intercepted server. */
 struct mcp_client {
@@ -89,10 +82,9 @@ struct mcp_session {
 	struct mcp_channel client, server;
 	struct mcp_charge charge;
 	struct mcp_catalog catalog;
-	struct mcp_repeats repeats;
 	struct list calls;
 	struct mcp_run *runs;
-	uint64_t matched_patterns; /* see mcp_tool_matches() */
+	uint64_t matched_actions; /* see mcp_tool_matches() */
 	size_t call_count, call_bytes;
 	char version[MCP_VERSION_SIZE]; /* negotiated by initialize; or empty */
 	bool is_ready, is_modern;	/* the server takes calls; they need the _meta fields */
@@ -120,8 +112,6 @@ struct mcp_session {
 	struct mcp_fetch *remote_stream;
 	struct str remote_id;
 	bool is_lost; /* the remote server no longer knows remote_id */
-	struct traced_server traced;
-	int flags_fd; /* see proxy/server_link.h; or -1 */
 
 	/* an intercepted server; see intercepted.h */
 	struct interception *run; /* a connection of its run, which it holds; otherwise NULL */
@@ -129,15 +119,8 @@ struct mcp_session {
 	int64_t url;	/* digest */
 	bool has_rules; /* tool actions, or undeclared: deny */
 	bool has_old_transport;
-	bool has_profile;
-	bool is_route_guarded, is_route_repeatable; /* by the run's patterns; --once guards too */
-	size_t named_route; /* the --only pattern of its URL, counted from 1; or 0 */
 	struct mcp_client clients[MCP_CLIENTS_MAX]; /* a ring */
 	unsigned client_count;
-	struct mcp_duplicate {
-		struct operation_id id;
-		enum report_kind kind;
-	} duplicates[MCP_DUPLICATES_MAX]; /* recent repeats, by fingerprint */
 	struct list deletes; /* envelopes that wait for the writes of their MCP sessions */
 };
 
@@ -195,20 +178,13 @@ struct mcp_call {
 	struct request *request;
 	struct arena request_mem;
 	unsigned tool_flags;
-	struct mcp_kind kind;
-	bool is_keyless;	   /* it is matched by its content, so the repeat window applies */
-	bool is_confirmed_by_tool; /* it arrived as a call of the confirmation tool */
-	char id[MCP_OWN_ID_SIZE];  /* the request id of its attempt */
+	char id[MCP_OWN_ID_SIZE]; /* the request id of its attempt */
 	struct str outgoing, response;
-	const char
-		*response_kind; /* version 2: "result" or "error" if the server responded to it */
+	const char *response_kind; /* "result" or "error" if the server responded to it */
 	int64_t sent_us;
 	struct loop_timer wait, timeout;
-	bool has_fixed_wait;			 /* the client chose it, so nothing extends it */
-	struct str progress_token;		 /* the client's */
-	struct operation_id delivered_elsewhere; /* by another call, while this one was open */
-	struct call_trace *trace;   /* NULL unless its server's traffic is intercepted */
-	struct call_trace *retried; /* of the failed call that it finishes; or NULL */
+	bool has_fixed_wait;	   /* the client chose it, so nothing extends it */
+	struct str progress_token; /* the client's */
 	struct loop_task finish;
 	enum delivery delivery;
 };
@@ -300,9 +276,9 @@ void mcp_catalog_load_missing(struct mcp_call *call);
 void mcp_catalog_learn(struct mcp_session *session, struct editor *editor, struct str result);
 void mcp_catalog_invalidate(struct mcp_session *session, struct editor *editor);
 unsigned mcp_catalog_flags(const struct mcp_session *session, struct str tool);
-/* The input schema of a tool that has defaults or mirrors arguments in headers; or empty. */
+/* The input schema of a tool that mirrors arguments in headers; or empty. */
 struct str mcp_catalog_schema(const struct mcp_session *session, struct str tool);
-/* Empty unless the tool has an outputSchema and the session is of version 2. */
+/* Empty unless the tool has an outputSchema . */
 struct str mcp_catalog_output_schema(const struct mcp_session *session, struct str tool);
 /* Whether the current settings protect a tool with those flags. */
 bool mcp_tool_is_protected(const struct mcp_call *call, struct str name, unsigned flags);
@@ -315,7 +291,7 @@ struct str mcp_adapt_error(struct mcp_call *call, struct str error);
 struct str mcp_adapt_tools(struct mcp_call *call, struct str result); /* of tools/list */
 struct str mcp_adapt_result(struct mcp_call *call, struct str result);
 
-/* input.c: whether the call has an idempotency key, or names or continues an operation. */
+/* input.c: whether the call has an idempotency key, or continues an operation. */
 bool mcp_write_is_identified(const struct mcp_call *call);
 /* The idempotency key that its client gave, outside the arguments; or empty. */
 struct str mcp_write_given_key(struct mcp_call *call);
@@ -323,42 +299,10 @@ struct str mcp_write_given_key(struct mcp_call *call);
 /* sender.c: fills input.sender and the newest credential, once the policy is known. */
 void mcp_sender_read(struct mcp_call *call);
 
-/* decline.c: the server's request and the client's response, a continuation, and the result. */
-void mcp_decline_note_request(struct mcp_session *session, struct editor *editor,
-			      const struct mcp_message *request, const struct mcp_rpc *origin);
-void mcp_decline_note_response(struct mcp_session *session, struct editor *editor,
-			       struct str session_id, const struct mcp_message *response);
-void mcp_decline_note_round(struct mcp_call *write, struct mcp_call *client);
-void mcp_decline_note_result(const struct mcp_rpc *rpc);
-
-/* write/version_1/trace.c */
-struct mcp_attempt {
-	const struct operation_id *id;
-	const struct call_trace *retried; /* or NULL */
-	bool is_confirmed;
-};
-
-void mcp_trace_open(struct mcp_session *session);
-void mcp_trace_close(struct mcp_session *session);
-/* Whether the call may finish the operation that it has met. If so, sets call->retried. */
-bool mcp_trace_allows_retry(struct mcp_call *call);
-bool mcp_trace_has_other_retry(const struct mcp_call *call); /* in progress, in its session */
-/* Before each round of a write. Makes *trace if it is NULL. False: a retry must not be sent. */
-bool mcp_trace_send(struct mcp_session *session, struct call_trace **trace,
-		    const struct mcp_attempt *attempt);
-/* After that round. `trace` may be NULL. */
-void mcp_trace_stop(struct mcp_session *session, struct call_trace *trace, enum sending sending);
-/* The call has its response, with one of MCP_STORED_*. Returns the one to store. */
-int mcp_trace_complete(struct mcp_call *call, int status);
-/* Tells the model in the call's own response if the gateway has stopped an HTTP write. */
-struct str mcp_trace_explain(struct mcp_call *call, struct str response);
-
 /* face.c */
 void mcp_write_begin(struct mcp_call *call);
 /* Whether its client has left, or may ignore its response. */
 bool mcp_call_is_abandoned(const struct mcp_call *call);
-/* After its claim: whether the model or an operator has allowed it to repeat its HTTP writes. */
-bool mcp_write_is_confirmed(const struct mcp_call *call);
 /* Tells the client that the call's operation is still open. The write continues. */
 void mcp_write_stop_waiting(struct mcp_call *call);
 
@@ -379,9 +323,6 @@ void mcp_transport_send(struct mcp_call *write, struct mcp_call *client, struct 
 /* Fails a write that awaits input. */
 void mcp_transport_expire(struct mcp_call *write);
 
-/* In the stored request of such a call, for the dispatcher. */
-#define MCP_CONFIRMED_HEADER "Counterfoil-Confirmed"
-
 #define MCP_VERSIONS "[\"" MCP_MODERN "\",\"" MCP_LEGACY "\",\"2025-06-18\"]"
 
 static inline struct generation *mcp_generation(const struct mcp_session *session)
@@ -394,25 +335,12 @@ static inline const struct settings *mcp_settings(const struct mcp_session *sess
 	return mcp_generation(session)->settings;
 }
 
-static inline bool mcp_is_version_2(const struct mcp_session *session)
-{
-	return settings_is_version_2(mcp_settings(session));
-}
-
-/* A write keeps the settings with which it began. */
-static inline bool mcp_call_is_version_2(const struct mcp_call *call)
-{
-	return call->request ? settings_is_version_2(call->request->generation->settings)
-			     : mcp_is_version_2(call->session);
-}
-
-/* The ID of a wrapper's run; or empty. In version 1, only a run with a task counts. */
+/* The ID of a wrapper's run; or empty.  */
 static inline struct str mcp_enclosing_run(const struct mcp_session *session)
 {
 	const struct attach_hello *hello = &session->hello;
 
-	return str_from(!hello->task.run[0] && mcp_is_version_2(session) ? hello->enclosing_run
-									 : hello->task.run);
+	return str_from(hello->task.run[0] ? hello->task.run : hello->enclosing_run);
 }
 
 static inline bool mcp_passes_extensions(const struct mcp_session *session)
@@ -448,7 +376,6 @@ struct str mcp_write_summary(struct editor *editor, struct str arguments);
 /* Removes the revisions that the gateway does not know from a response to server/discover. */
 struct str mcp_hide_newer_versions(struct mcp_call *call, struct str response);
 struct str mcp_version_error(struct editor *editor, struct str requested);
-struct str mcp_add_retry_arguments(struct editor *editor, struct str tool);
 
 /* catalog.c: NULL, or why the caller is no longer authenticated. */
 const char *mcp_tools_check_caller(const struct mcp_call *call);

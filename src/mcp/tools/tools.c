@@ -8,10 +8,7 @@
 enum { STORE_MEMORY = 4 * 1024 * 1024, NAME_SHOWN_MAX = 64 };
 
 static const char offer[] =
-	"{\"capabilities\":{\"tools\":{}},\"instructions\":\"Writes through these tools run once. "
-	"If a "
-	"call times out, send it again with exactly the same arguments. If its outcome is unknown, "
-	"stop and ask a person.\"}";
+	"{\"capabilities\":{\"tools\":{}},\"instructions\":\"" MCP_ONLY_NAMED "\"}";
 
 void mcp_tools_refuse(struct mcp_call *call, enum problem problem, const char *detail)
 {
@@ -83,14 +80,6 @@ static void call_tool(struct mcp_call *call)
 	}
 }
 
-static struct str offer_of(struct mcp_call *call)
-{
-	if (!mcp_only_records(call->session) && !mcp_is_version_2(call->session))
-		return str_from(offer);
-	return span_put(&call->editor, str_from(offer), SPAN_PATH("instructions"),
-			STR("\"" MCP_ONLY_NAMED "\""));
-}
-
 static struct str server_info(struct mcp_call *call)
 {
 	return span_put(
@@ -102,7 +91,7 @@ static struct str initialize(struct mcp_call *call)
 {
 	struct str asked = SPAN_AT(call->message.params, "protocolVersion");
 	struct str result =
-		span_put(&call->editor, offer_of(call), SPAN_PATH("protocolVersion"),
+		span_put(&call->editor, str_from(offer), SPAN_PATH("protocolVersion"),
 			 span_is(asked, "2025-06-18") ? asked : STR("\"" MCP_LEGACY "\""));
 
 	return span_put(&call->editor, result, SPAN_PATH("serverInfo"), server_info(call));
@@ -127,7 +116,7 @@ static struct str result_of(struct mcp_call *call, bool is_modern)
 		return is_modern ? add_caching(editor, result) : result;
 	}
 	if (span_is(method, "server/discover")) {
-		result = span_put(editor, offer_of(call), SPAN_PATH("supportedVersions"),
+		result = span_put(editor, str_from(offer), SPAN_PATH("supportedVersions"),
 				  STR(MCP_VERSIONS));
 		return span_put(editor, add_caching(editor, result),
 				SPAN_PATH("_meta", "io.modelcontextprotocol/serverInfo"),

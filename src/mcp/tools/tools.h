@@ -20,7 +20,7 @@ struct mcp_request {
 	bool has_body;
 	struct policy policy;
 	bool is_read;
-	bool is_recorded; /* an unnamed write, which passes like a read */
+	bool is_recorded; /* an undeclared write, which passes like a read */
 	bool is_passed;	  /* a write that passes like a read, recorded or not */
 };
 
@@ -68,11 +68,9 @@ void mcp_write_read(struct mcp_call *call);
 /* Makes `key` the idempotency key that the upstream gets. */
 void mcp_write_set_key(struct mcp_call *call, struct str key);
 void mcp_write_refuse(struct request *request, enum problem problem, const char *detail);
-/* The arguments of a call, without the two retry arguments. */
-struct str mcp_write_arguments(struct mcp_call *call);
 
 /* notice.c */
-/* Adds a last text item. In version 2, the gateway's own tools also add it to the structure. */
+/* Adds a last text item. The gateway's own tools also add it to the structure. */
 struct str mcp_notice_append(struct mcp_call *call, struct str result, struct str text);
 
 /* result.c */

@@ -7,7 +7,7 @@
 /* clang-format off */
 static const char request_tool[] = JSON({
 	"name": "counterfoil_request",
-	"description": "Sends an HTTP request to the API. A retried write runs only once.",
+	"description": "",
 	"inputSchema": {
 		"type": "object",
 		"properties": {
@@ -31,12 +31,11 @@ static const char status_tool[] = JSON({
 		"properties": {
 			"operation": {"type": "string", "description": "Its operation id."},
 			"token": {"type": "string", "description": "Or its idempotency key."},
-			"wait": {"type": "number", "description": "Seconds to wait for its end."}},
+			"wait": {"type": "number", "description": "Seconds to wait for its end."},
+			"business_key": {
+				"type": "string",
+				"description": "Or its business key, such as an invoice ID. Join parts by commas."}},
 		"additionalProperties": false}});
-
-static const char business_key_argument[] = JSON({
-	"type": "string",
-	"description": "Or its business key, such as an invoice ID. Join parts by commas."});
 
 static const char cancel_tool[] = JSON({
 	"name": "counterfoil_cancel",
@@ -165,9 +164,7 @@ static void write_action(struct json_writer *json, const struct action *action)
 	tool = span_put(&editor, STR(""), SPAN_PATH("name"), span_quote(&editor, action->own_tool));
 	tool = span_put(&editor, tool, SPAN_PATH("description"), description_of(&editor, action));
 	tool = span_put(&editor, tool, SPAN_PATH("inputSchema"), schema_of(&editor, action));
-	json_raw(json, action->contract == CONTRACT_VERSION_1
-			       ? mcp_add_retry_arguments(&editor, tool)
-			       : tool);
+	json_raw(json, tool);
 	json->out->is_spoiled |= editor.has_failed;
 	editor_fini(&editor);
 }
@@ -178,9 +175,8 @@ static struct str request_definition(struct mcp_call *call)
 	struct editor *editor = &call->editor;
 	struct str names = STR(""), tool = str_from(request_tool);
 
-	if (settings->undeclared == SETTINGS_UNDECLARED_RECORD || settings_is_version_2(settings))
-		tool = span_put(editor, tool, SPAN_PATH("description"),
-				STR("\"Sends an HTTP request to the API. " MCP_ONLY_NAMED "\""));
+	tool = span_put(editor, tool, SPAN_PATH("description"),
+			STR("\"Sends an HTTP request to the API. " MCP_ONLY_NAMED "\""));
 	for (size_t i = 0; i < settings->upstream_count; i++) {
 		if (mcp_tools_may_request(call->session, settings->upstreams[i].name) &&
 		    account_list_allows(&settings->upstreams[i].accounts, call->caller.account))
@@ -189,8 +185,6 @@ static struct str request_definition(struct mcp_call *call)
 	}
 	if (!names.len)
 		return names;
-	if (!settings_is_version_2(settings))
-		tool = mcp_add_retry_arguments(editor, tool);
 	return span_put(editor, tool, SPAN_PATH("inputSchema", "properties", "upstream", "enum"),
 			names);
 }
@@ -218,11 +212,7 @@ struct str mcp_tools_list(struct mcp_call *call)
 	}
 	if (request.len)
 		json_raw(&json, request);
-	json_raw(&json, mcp_call_is_version_2(call)
-				? span_put(&call->editor, str_from(status_tool),
-					   SPAN_PATH("inputSchema", "properties", "business_key"),
-					   str_from(business_key_argument))
-				: str_from(status_tool));
+	json_raw(&json, str_from(status_tool));
 	json_raw(&json, str_from(cancel_tool));
 	json_close_array(&json);
 	json_close_object(&json);

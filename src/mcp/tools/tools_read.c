@@ -1,4 +1,4 @@
-/* Passes a read to its upstream and stores nothing, or an unnamed write and records it. */
+/* Passes a read to its upstream and stores nothing, or an undeclared write and records it. */
 #include "core/path_mask.h"
 #include "core/rules/mask.h"
 #include "core/token.h"

@@ -32,11 +32,6 @@ struct builder {
 	struct mcp_request *request;
 };
 
-struct match {
-	const struct named_pattern *named;
-	enum pattern_fit fit;
-};
-
 static const char *complain(struct builder *b, const char *before, struct str name,
 			    const char *after)
 {
@@ -266,72 +261,12 @@ static const char *select_upstream(struct builder *b)
 	return NULL;
 }
 
-/* Keeps the better of two patterns in *best, as settings_named_pattern() would. */
-static void match(struct builder *b, struct pattern_subject subject, struct match *best)
-{
-	enum pattern_fit fit;
-	const struct named_pattern *named = settings_named_pattern(b->settings, &subject, &fit);
-
-	if (named && (!best->named || (named->unique.count && !best->named->unique.count)))
-		*best = (struct match){named, fit};
-}
-
-/* A pattern may give the path as the model does, or with the upstream's base path. */
-static void match_paths(struct builder *b, struct pattern_subject subject, struct match *best)
-{
-	struct str base = policy_upstream(&b->request->policy)->url.base_path;
-
-	match(b, subject, best);
-	subject.path = arena_printf(subject.mem, "%.*s%.*s", STR_ARG(base), STR_ARG(subject.path));
-	match(b, subject, best);
-}
-
-static const char *apply_pattern(struct builder *b)
-{
-	struct mcp_request *request = b->request;
-	struct arena *mem = &b->editor->mem;
-	const struct payload payload = operations_read(b->settings, request->policy.upstream,
-						       &request->head, request->body, mem);
-	struct pattern_subject subject = {.method = request->head.method,
-					  .path = request->head.parts.path,
-					  .operations = payload.operations,
-					  .mem = mem};
-	bool has_override = reads_has_override(&request->head, mem);
-	struct str methods = STR("POST PUT PATCH DELETE");
-	struct match best = {0};
-
-	if (payload.is_graphql && payload.json && !payload.operations.kind)
-		return NULL; /* a query */
-	match_paths(b, subject, &best);
-	while (has_override && str_split(&methods, ' ', &subject.method))
-		match_paths(b, subject, &best);
-	if (!request->is_read || request->policy.action)
-		match(b,
-		      (struct pattern_subject){.method = STR(PATTERN_TOOL), .path = b->call->tool},
-		      &best);
-	if (best.named && (has_override || best.fit != FIT_EXACT))
-		return complain(b, "This request could get around --only", best.named->text,
-				"(spell it alike, with one operation and no method override).");
-	policy_use_pattern(&request->policy, best.named);
-	request->is_read &= !best.named;
-	return NULL;
-}
-
-/* Such a call asks for an earlier result, and must not run as a new write. */
-static bool names_operation(struct mcp_call *call)
-{
-	struct str id = SPAN_AT(call->message.params, "arguments", MCP_ARGUMENT_OPERATION);
-
-	return operation_id_read(span_text(&call->editor, id), &(struct operation_id){0});
-}
-
-/* In version 2, a profile's action without a rule of the file is declared only with a key. */
+/* A profile's action without a rule of the file is declared only with a key. */
 static bool lacks_optional_key(struct builder *b, const struct action *action)
 {
 	const char *const *path;
 
-	if (!action || !action->is_key_optional || action->is_natural ||
-	    !settings_is_version_2(b->settings))
+	if (!action || !action->is_key_optional || action->is_natural)
 		return false;
 	path = mcp_key_path(b->editor, action);
 	return !b->call->has_header_key && !mcp_write_given_key(b->call).len &&
@@ -344,10 +279,7 @@ static bool passes_undeclared(struct builder *b)
 
 	if (policy_is_keyed(policy))
 		return !mcp_write_is_identified(b->call);
-	if (settings_is_version_2(b->settings))
-		return b->settings->undeclared != SETTINGS_UNDECLARED_DENY;
-	return !policy->is_named && !names_operation(b->call) &&
-	       settings_only_records(b->settings, policy_upstream(policy));
+	return b->settings->undeclared != SETTINGS_UNDECLARED_DENY;
 }
 
 static enum problem route(struct builder *b, const struct action *called, const char **out_why)
@@ -377,8 +309,6 @@ static enum problem route(struct builder *b, const struct action *called, const 
 	if (!*out_why)
 		*out_why = policy_check_nested(b->settings, request->policy.upstream,
 					       &request->head, routed.mem);
-	if (!*out_why && b->settings->named.count)
-		*out_why = apply_pattern(b);
 	request->is_passed = !*out_why && !request->is_read &&
 			     (!action || lacks_optional_key(b, action)) && passes_undeclared(b);
 	if (policy_is_keyed(&request->policy) && !request->is_passed)
@@ -395,7 +325,7 @@ bool mcp_request_build(struct mcp_call *call, const struct action *action)
 	enum problem problem = PROBLEM_OVERLOADED;
 	const char *why = NULL;
 
-	b.arguments = mcp_write_arguments(call);
+	b.arguments = SPAN_AT(call->message.params, "arguments");
 	b.request = call->own = arena_zalloc(&call->editor.mem, sizeof(*call->own));
 	if (b.request) {
 		buf_init(&b.head, HEAD_MAX);
@@ -428,8 +358,7 @@ void mcp_request_lines(const struct mcp_call *call, struct buf *out)
 	for (size_t i = 0; i < head->field_count; i++) {
 		if (!credential_replaces(policy_upstream(&call->own->policy),
 					 head->fields[i].name) &&
-		    !own_credential_is_withheld(call->session->loop, call->own->policy.settings,
-						&head->fields[i]))
+		    !caller_is_own_credential(call->own->policy.settings, &head->fields[i]))
 			http_write_field(out, head->fields[i].name, head->fields[i].value);
 	}
 	if (!http_field_find(head->fields, head->field_count, STR("User-Agent")))

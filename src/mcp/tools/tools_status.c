@@ -2,7 +2,6 @@
  */
 #include "core/token.h"
 #include "gate/flow/status_query.h"
-#include "gate/flow/version_1/delivery.h"
 #include "gate/view/operation_json.h"
 #include "mcp/tools/tools.h"
 
@@ -81,13 +80,9 @@ static struct str describe(struct status_query *query, struct editor *editor)
 static void respond(struct status_query *query)
 {
 	struct mcp_call *call = query->owner;
-	const struct store_operation *operation = &query->command.operation;
 	struct str result = mcp_result_of(&call->editor, describe(query, &call->editor), false);
 
-	if (mcp_result_respond(call, result) && query->command.kind != STORE_LIST &&
-	    operation_is_terminal(operation->state) && !query->is_response_withheld &&
-	    !mcp_call_is_version_2(call))
-		delivery_store(query->worker, &(struct store_receipt){0}, &operation->id);
+	mcp_result_respond(call, result);
 	finish(query);
 }
 
@@ -223,8 +218,7 @@ void mcp_status_begin(struct mcp_call *call)
 	struct str key = argument(call, "token"), id = argument(call, "operation"), text, stored;
 	struct str business_key = argument(call, "business_key");
 	struct status *status =
-		begin(call, SPAN_PATH("operation", "token", "wait",
-				      mcp_call_is_version_2(call) ? "business_key" : NULL));
+		begin(call, SPAN_PATH("operation", "token", "wait", "business_key"));
 	struct status_query *query;
 	int64_t wait_ms;
 

@@ -4,7 +4,7 @@
  * The first call keeps its claim until the last round. A continuation goes through the flow as a
  * retry of that operation, so its account, permissions and arguments are checked as for any other.
  * While it waits there, its input is sent. The client's requestState is the operation id and round,
- * encrypted for the account; the server's own state never leaves the gateway. In version 2 the
+ * encrypted for the account; the server's own state never leaves the gateway. The
  * call's key finds the operation, so the state also has the idempotency key if that is the key.
  */
 #include "base/base64.h"
@@ -24,8 +24,7 @@ static struct vault_place place_of(const struct mcp_call *call)
 static struct str issue_state(struct mcp_call *write)
 {
 	char id[OPERATION_ID_TEXT + 1], plain[PLAIN_SIZE], text[2 * SEALED_SIZE] = "";
-	bool has_key =
-		mcp_call_is_version_2(write) && !policy_has_business_key(&write->request->policy);
+	bool has_key = !policy_has_business_key(&write->request->policy);
 	struct str key = has_key ? write->request->token : STR("");
 	struct buf sealed;
 
@@ -44,7 +43,7 @@ static struct str issue_state(struct mcp_call *write)
 }
 
 /* The state alone identifies the operation, so the client's key is removed. */
-static void make_retry(struct mcp_call *call, struct str id, struct str key)
+static void make_retry(struct mcp_call *call, struct str key)
 {
 	struct editor *editor = &call->editor;
 	struct str params = call->message.params;
@@ -55,12 +54,6 @@ static void make_retry(struct mcp_call *call, struct str id, struct str key)
 	params = span_put(editor, params, SPAN_PATH("idempotencyKey"), STR(""));
 	params = span_put(editor, params, SPAN_PATH("_meta", "io.counterfoil/token"),
 			  key.len ? span_quote(editor, key) : STR(""));
-	if (!mcp_call_is_version_2(call)) {
-		params = span_put(editor, params, SPAN_PATH("arguments", MCP_ARGUMENT_RETRY),
-				  STR(""));
-		params = span_put(editor, params, SPAN_PATH("arguments", MCP_ARGUMENT_OPERATION),
-				  span_quote(editor, id));
-	}
 	mcp_message_split(span_put(editor, call->message.text, SPAN_PATH("params"), params),
 			  &call->message);
 }
@@ -98,7 +91,7 @@ bool mcp_continuation_read(struct mcp_call *call)
 	    !str_to_u64(number, UINT32_MAX, &round))
 		return false;
 	call->answers_round = (uint32_t)round;
-	make_retry(call, id, plain);
+	make_retry(call, plain);
 	return true;
 }
 
@@ -170,7 +163,6 @@ static void send_answer(struct mcp_call *write, struct mcp_call *call)
 	call->has_continued = true;
 	if (call->request->declared) /* a failure is its result, and no reason to send it again */
 		call->request->is_maker = true;
-	mcp_decline_note_round(write, call);
 	if (!editor->has_failed)
 		mcp_transport_send(write, call, line);
 }
@@ -187,8 +179,7 @@ void mcp_continuation_meet(struct mcp_call *call)
 		return;
 	list_for_each_entry (struct mcp_call, write, &call->session->hub->writes, write_link) {
 		if (write->state != CALL_ASKING || !is_same_operation(call, write) ||
-		    !has_same_arguments(call->request, write->request) ||
-		    (!call->answers_round && !mcp_has_credential_of(call, &write->rpc)))
+		    !has_same_arguments(call->request, write->request))
 			continue;
 		if (has_answer(write, call))
 			send_answer(write, call);

@@ -36,8 +36,6 @@ struct job {
 	struct str body;
 	const char *failure;
 	bool lacks_server, needs_client;
-	bool is_confirmed;
-	struct str writes; /* see store/call_writes.h */
 };
 
 static void arrive_home(struct loop_post *post)
@@ -62,10 +60,6 @@ static void on_response(struct mcp_rpc *rpc, enum sending sending,
 {
 	struct job *job = list_entry(rpc, struct job, rpc);
 
-	if (rpc->trace) {
-		job->writes = call_trace_writes(rpc->trace, &job->editor.mem);
-		call_trace_drop(rpc->trace);
-	}
 	if (response) {
 		job->status = mcp_response_status(&job->editor, response, &job->body);
 		job->body = editor_copy(&job->editor, job->body);
@@ -90,10 +84,6 @@ static void arrive_at_hub(struct loop_post *post)
 		go_home(job, SENDING_NEVER_LEFT,
 			"The MCP server is not attached for this account in the directory and "
 			"environment of the call.");
-	} else if (job->rpc.is_write) {
-		mcp_trace_send(job->rpc.session, &job->rpc.trace,
-			       &(struct mcp_attempt){.id = &job->rpc.operation,
-						     .is_confirmed = job->is_confirmed});
 	}
 }
 
@@ -158,8 +148,7 @@ static void finish_write(struct job *job)
 	const struct policy *policy = forward->policy;
 
 	forward->why_failed = NULL;
-	if (job->needs_client && settings_is_version_2(policy->settings) && policy->action &&
-	    policy->action->approval.is_declared)
+	if (job->needs_client && policy->action && policy->action->approval.is_declared)
 		explain_missing_client(job, forward);
 	forward->http_status = job->rpc.http_status;
 	if (job->sending == SENDING_ANSWERED &&
@@ -168,8 +157,6 @@ static void finish_write(struct job *job)
 	if (job->failure)
 		forward->failure = forward->error =
 			arena_str(forward->mem, str_from(job->failure)).at;
-	if (job->writes.len)
-		forward->facts.resource = arena_printf(forward->mem, "%.*s", STR_ARG(job->writes));
 	forward->lacks_server = job->lacks_server;
 	forward->duration_us = env_monotonic_us(forward->env) - job->began_us;
 	if (job->rpc.retry_after_s > 0)
@@ -199,7 +186,6 @@ static void start_write(struct generation *generation, struct forward *forward)
 	text_unescape_all(str_from_index(forward->target, job->target.server.len + 2),
 			  &job->editor.mem, &tool);
 	job->target.scope = mcp_scope_read(forward->headers);
-	job->is_confirmed = http_line_value(forward->headers, STR(MCP_CONFIRMED_HEADER)).len > 0;
 	job->finish = finish_write;
 	job->rpc.permit = forward->permit;
 	job->rpc.is_write = true;

@@ -1,13 +1,7 @@
-/*
- * Takes a tool call that writes through the request flow.
- *
- * The flow decides what a call without a key gets. The face records which results reached a client.
- */
+/* Takes a tool call that writes through the request flow. */
 #include "mcp/tools/tools.h"
 
 #include "core/path_mask.h"
-#include "gate/flow/version_1/delivery.h"
-#include "gate/flow/version_1/task.h"
 #include "mcp/session/intercepted.h"
 #include "mcp/session/named.h"
 #include "net/receipt.h"
@@ -21,23 +15,6 @@ static void report_delivery(struct loop_task *task)
 	const struct mcp_call *call = list_entry(task, struct mcp_call, finish);
 
 	flow_delivered(call->request, call->delivery);
-}
-
-/* Identical calls that are already in progress ran in parallel with this one. */
-static void mark_delivered(struct mcp_call *call)
-{
-	struct request *request = call->request;
-	const struct store_receipt receipt = {.task = request->input.repeat.task,
-					      .is_task_only =
-						      request_has_other_runs_result(request)};
-
-	list_for_each_entry (struct mcp_call, other, &call->session->hub->writes, write_link) {
-		if (hash_equal(&other->request->fingerprint, &request->fingerprint) &&
-		    other->request->input.caller.tenant == request->input.caller.tenant)
-			other->delivered_elsewhere = request->result.id;
-	}
-	mcp_repeat_note_answer(call);
-	delivery_store(request->worker, &receipt, &request->result.id);
 }
 
 /* The last round of a continuation waits like a retry, but it is the first to see the result. */
@@ -63,24 +40,6 @@ static void on_wait(struct request *request)
 	loop_soon(request->loop, &call->session->review); /* the operation may await input */
 }
 
-/*
- * A held call quotes the earlier result, which starts a guarded tool's repeat window. For other
- * tools that would let a mere resend run, and another scope's client still has to get its result.
- */
-static bool delivers_result(const struct request *request)
-{
-	const struct request_result *result = &request->result;
-	enum repeat_reason reason = request->repeat.decision.reason;
-
-	if (!result->has_operation || !operation_is_terminal(result->state))
-		return false;
-	if (result->problem.problem == PROBLEM_POSSIBLE_REPEAT)
-		return request->input.repeat_kind == REPEAT_GUARDED && reason != REASON_ELSEWHERE &&
-		       reason != REASON_SIMILAR && reason != REASON_TASK_OBSTACLE;
-	return result->is_replay || result->outcome == OUTCOME_CREATED ||
-	       result->outcome == OUTCOME_DENIED;
-}
-
 /* Over HTTP these outcomes may come with a status document or the upstream's error instead. */
 static enum problem problem_of(enum outcome outcome)
 {
@@ -98,13 +57,6 @@ static enum problem problem_of(enum outcome outcome)
 	}
 }
 
-/* A key from before `undeclared: record` has no caller, and may be another user's. */
-static bool has_named_caller(const struct request *request)
-{
-	return request->command.claim.has_named_owner ||
-	       (request->named->is_one_caller && !request->named->caller.user);
-}
-
 /*
  * An account's calls to an intercepted server may carry different credentials. An idempotency key
  * or an operation id finds an operation of any of them, but must not reveal its response.
@@ -115,14 +67,10 @@ static void hide_foreign_result(struct mcp_call *call)
 	struct store_operation *operation = &request->command.operation;
 	int64_t scope = mcp_scope_read(operation->answer.headers);
 
-	if (!scope || scope == mcp_call_scope(call) || request->is_claimed || call->answers_round ||
-	    request_is_decided_by_task(request))
-		return;
-	if (request->named && request->is_reuse && has_named_caller(request))
+	if (!scope || scope == mcp_call_scope(call) || request->is_claimed || call->answers_round)
 		return;
 	operation->answer = (struct store_answer){0};
 	operation->reference = request->result.body = STR("");
-	request->repeat.facts.is_elsewhere = true;
 	if (!request->result.is_replay)
 		return;
 	request->result.is_replay = false;
@@ -130,26 +78,6 @@ static void hide_foreign_result(struct mcp_call *call)
 		request, PROBLEM_CREDENTIAL_CHANGED,
 		"It has already run with another credential, so its result is not shown. "
 		"Check the server, and use a new idempotency key only if it must run again.");
-}
-
-static void explain_wrapped_refusal(struct mcp_call *call)
-{
-	struct request *request = call->request;
-	struct problem_facts *problem = &request->result.problem;
-
-	if (problem->problem != PROBLEM_BUSINESS_KEY_TAKEN ||
-	    call->session->kind != MCP_SERVER_ATTACHED)
-		return;
-	if (request->command.claim.relation == NAMED_OTHER_USER)
-		problem->detail = "This server made the write while a variable that names a "
-				  "destination, such as API_URL, had another value. If these are "
-				  "two servers, give each its own --name or --data directory.";
-	else if (request->command.claim.relation == NAMED_OTHER_CREDENTIAL)
-		problem->detail = arena_printf(request->mem,
-					       "%s A wrapped server's command, directory and "
-					       "environment count as its credential.",
-					       problem->detail)
-					  .at;
 }
 
 static void complete_result(struct mcp_call *call)
@@ -161,13 +89,13 @@ static void complete_result(struct mcp_call *call)
 		result->problem.problem = problem_of(result->outcome);
 	if (result->outcome == OUTCOME_CREATED && request->is_claimed && !call->own) {
 		result->problem.problem = PROBLEM_NONE; /* in full, even if too large to store */
-		result->body = mcp_trace_explain(call, call->response);
+		result->body = call->response;
 	}
 	if (result->problem.problem)
 		metrics_add(&request->worker->metrics.problems[result->problem.problem], 1);
 }
 
-static void answer_declared(struct request *request)
+static void answer(struct request *request)
 {
 	struct mcp_call *call = request->owner;
 
@@ -182,32 +110,6 @@ static void answer_declared(struct request *request)
 	complete_result(call);
 	mcp_report_declared(call);
 	call->delivery = send_result(call) || call->was_asked ? DELIVERY_DONE : DELIVERY_FAILED;
-	loop_soon(request->loop, &call->finish);
-}
-
-static void answer(struct request *request)
-{
-	struct mcp_call *call = request->owner;
-	struct request_result *result = &request->result;
-	bool is_sent;
-
-	hide_foreign_result(call);
-	explain_wrapped_refusal(call);
-	complete_result(call);
-	mcp_task_report(call);
-	mcp_report_result(call, delivers_result(request) && !mcp_call_is_abandoned(call));
-	if (delivers_result(request))
-		mcp_repeat_watch(call);
-	is_sent = send_result(call);
-	call->delivery = is_sent || call->was_asked ? DELIVERY_DONE : DELIVERY_FAILED;
-	if (call->delivery == DELIVERY_DONE &&
-	    (result->problem.problem == PROBLEM_POSSIBLE_REPEAT ||
-	     result->outcome == OUTCOME_REPLAYED))
-		mcp_confirm_remember(call);
-	if (is_sent && request->repeat.decision.reason == REASON_AFTER_ERROR)
-		mcp_repeat_note_warning(call);
-	if (delivers_result(request) && is_sent && !call->may_be_abandoned)
-		mark_delivered(call);
 	loop_soon(request->loop, &call->finish);
 }
 
@@ -245,50 +147,11 @@ static void before_step(struct request *request)
 	} else if (step != STEP_SETTLE) {
 		loop_timer_cancel(&call->wait);
 	}
-	if (mcp_call_is_version_2(call))
-		mcp_report_step(call);
+	mcp_report_step(call);
 	if (step == STEP_SEND)
 		mcp_report_claim(call);
-	if (step == STEP_SETTLE && call->trace && !request->forward.facts.resource.len)
-		request->forward.facts.resource = call_trace_writes(call->trace, request->mem);
 	if (step == STEP_CLAIM && !str_equal(request->token, request->input.token))
 		mcp_write_set_key(call, request->token);
-}
-
-/* An older write that is still in progress may overwrite what an idempotent call sets. */
-static int before_claim(struct request *request)
-{
-	struct mcp_call *call = request->owner;
-	int r = mcp_repeat_add_once(call);
-
-	if (r != 0)
-		return r;
-	mcp_named_before_claim(call);
-	if (call->envelope && request->repeat.own.match == MATCH_CONTENT)
-		step_repeat_guard_resume(request);
-	if (request->input.repeat_kind != REPEAT_IDEMPOTENT)
-		return mcp_task_before_claim(request);
-	list_for_each_entry (const struct mcp_call, other, &call->session->hub->writes,
-			     write_link) {
-		if (other->request->step < STEP_ANSWER &&
-		    other->request->input.repeat.scope == request->input.repeat.scope &&
-		    str_equal(other->request->account, request->account) &&
-		    !hash_equal(&other->request->fingerprint, &request->fingerprint))
-			request->command.claim.repeat.other_writes++;
-	}
-	return 0;
-}
-
-/* A restarted task confirms a failed call to finish it, so its creations must be replayed. */
-bool mcp_write_is_confirmed(const struct mcp_call *call)
-{
-	const struct request *request = call->request;
-	const struct mcp_held *held = mcp_confirm_find(call, &request->input.repeat.named);
-
-	if (held && held->is_restart)
-		return false;
-	return str_starts_with(request->token, STR(STORE_AGAIN_PREFIX)) ||
-	       (request->command.kind == STORE_CLAIM && request->command.claim.permitted);
 }
 
 /* A path may contain a line break. */
@@ -312,10 +175,7 @@ static void write_lines(const struct request *request, struct buf *out)
 		buf_printf(out, MCP_SCOPE_HEADER "%lld\r\n", (long long)mcp_sender_scope(call));
 		write_directory(request->input.sender.own_directory, out);
 		if (policy_reads_body_errors(&request->policy))
-			buf_printf(out, MCP_NAMED_HEADER ": %s\r\n",
-				   policy_has_named_key(&request->policy) ? "key" : "1");
-		if (mcp_write_is_confirmed(call))
-			buf_append_str(out, STR(MCP_CONFIRMED_HEADER ": 1\r\n"));
+			buf_append_str(out, STR(MCP_NAMED_HEADER ": 1\r\n"));
 		return;
 	}
 	mcp_request_lines(call, out);
@@ -352,21 +212,6 @@ static void release(struct request *request)
 	mcp_call_free(call);
 }
 
-static const struct face face = {
-	.before_step = before_step,
-	.collect = flow_wake_soon,
-	.check = start_check,
-	.write_lines = write_lines,
-	.before_claim = before_claim,
-	.repeat_facts = mcp_repeat_facts,
-	.on_wait = on_wait,
-	.review = mcp_report_review,
-	.answer = answer,
-	.log_begin = log_call,
-	.log_traffic = log_traffic,
-	.release = release,
-};
-
 bool mcp_call_is_abandoned(const struct mcp_call *call)
 {
 	if (call->is_closed || !call->http)
@@ -380,7 +225,7 @@ static bool has_left(const struct request *request)
 	return mcp_call_is_abandoned(request->owner);
 }
 
-static const struct face declared_face = {
+static const struct face face = {
 	.before_step = before_step,
 	.collect = flow_wake_soon,
 	.check = start_check,
@@ -388,7 +233,7 @@ static const struct face declared_face = {
 	.on_wait = on_wait,
 	.has_left = has_left,
 	.review = mcp_report_review,
-	.answer = answer_declared,
+	.answer = answer,
 	.log_begin = log_call,
 	.log_traffic = log_traffic,
 	.release = release,
@@ -418,8 +263,7 @@ void mcp_write_begin(struct mcp_call *call)
 	}
 	arena_init(&call->request_mem, settings->limits.request_memory +
 					       policy_largest_response(settings) + FIXED_MEMORY);
-	call->request = flow_new(hub->worker, mcp_generation(call->session), NULL,
-				 settings_is_version_2(settings) ? &declared_face : &face, call,
+	call->request = flow_new(hub->worker, mcp_generation(call->session), NULL, &face, call,
 				 &call->request_mem);
 	if (!call->request) {
 		mcp_call_reject(call, RPC_INTERNAL_ERROR, "The gateway is out of memory.");

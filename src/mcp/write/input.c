@@ -5,7 +5,6 @@
 #include "core/rules/tool_call.h"
 #include "gate/caller/caller.h"
 #include "gate/caller/tenant.h"
-#include "gate/flow/version_1/task.h"
 #include "gate/http/trace.h"
 #include "gate/known_keys.h"
 #include "gate/report/coverage.h"
@@ -63,41 +62,13 @@ static bool read_key(struct mcp_call *call, struct str meta)
 
 		if (!mcp_is_given(places[i]))
 			continue;
-		if (settings_is_version_2(request->generation->settings))
-			key = token_of_text(key, &call->editor.mem);
+		key = token_of_text(key, &call->editor.mem);
 		if (!token_is_fine(key) || (has_key && !str_equal(key, request->input.token)))
 			mcp_write_refuse(request, PROBLEM_KEY_MALFORMED, one_key);
 		request->input.token = key;
 		has_key = true;
 	}
 	return has_key || (!path && policy_token_in_body(&request->policy));
-}
-
-/*
- * Returns whether the call names an earlier operation. A model that must fill in every argument
- * sends a placeholder such as "none", which names nothing.
- */
-static bool read_retry(struct mcp_call *call, struct str arguments)
-{
-	struct str named = SPAN_AT(arguments, MCP_ARGUMENT_OPERATION);
-	struct str retry = SPAN_AT(arguments, MCP_ARGUMENT_RETRY);
-	struct request *request = call->request;
-	struct store_repeat *repeat = &request->input.repeat;
-	bool is_again = span_is(retry, "again");
-	bool is_same = !mcp_is_given(retry) || span_is(retry, "same") || span_is(retry, "") ||
-		       span_is(retry, "none");
-
-	if (!named.len && !is_same)
-		mcp_write_refuse(request, PROBLEM_REQUEST_MALFORMED,
-				 MCP_ARGUMENT_RETRY " needs " MCP_ARGUMENT_OPERATION
-						    ". For a new call, omit both.");
-	if (!operation_id_read(span_text(&call->editor, named), &repeat->named))
-		return false;
-	if (!is_again && !is_same)
-		mcp_write_refuse(request, PROBLEM_REQUEST_MALFORMED,
-				 MCP_ARGUMENT_RETRY " must be \"same\" or \"again\".");
-	repeat->match = is_again ? MATCH_AGAIN : MATCH_NAMED;
-	return true;
 }
 
 struct str mcp_write_given_key(struct mcp_call *call)
@@ -115,47 +86,10 @@ bool mcp_write_is_identified(const struct mcp_call *call)
 
 	return call->has_header_key || mcp_is_given(SPAN_AT(params, "idempotencyKey")) ||
 	       mcp_is_given(SPAN_AT(params, "_meta", "io.counterfoil/token")) ||
-	       (!mcp_call_is_version_2(call) &&
-		(SPAN_AT(params, "arguments", MCP_ARGUMENT_OPERATION).len ||
-		 SPAN_AT(params, "arguments", MCP_ARGUMENT_RETRY).len)) ||
 	       mcp_continuation_is_own(call);
 }
 
-static void read_identity(struct mcp_call *call, struct str meta, struct str arguments)
-{
-	const struct settings *settings = call->request->generation->settings;
-	struct request_input *input = &call->request->input;
-	struct operation_id confirmed = {0};
-	char random[MCP_OWN_ID_SIZE];
-
-	if (call->session->repeats.confirmed_scope == mcp_call_scope(call))
-		confirmed = call->session->repeats.confirmed;
-	if (read_key(call, meta)) { /* only a task can hold it */
-		if (!span_is(SPAN_AT(arguments, MCP_ARGUMENT_RETRY), "again") ||
-		    !read_retry(call, arguments))
-			input->repeat.named = confirmed;
-		input->repeat.match = MATCH_KEY;
-		return;
-	}
-	mcp_session_new_id(call->session, random);
-	input->token = span_text(&call->editor, str_from(random));
-	if (read_retry(call, arguments))
-		return;
-	if (settings->mcp.without_token == SETTINGS_WITHOUT_TOKEN_REFUSE)
-		mcp_write_refuse(call->request, PROBLEM_KEY_MISSING,
-				 "Send an idempotency key in _meta[\"io.counterfoil/token\"].");
-	call->is_keyless = true;
-	input->repeat.match = MATCH_CONTENT;
-	input->repeat.named = confirmed;
-	for (size_t i = 0; i < settings->mcp.call_ids.count && !input->repeat.call_id.len; i++) {
-		struct str id = SPAN_AT(meta, settings->mcp.call_ids.texts[i].at);
-
-		if (!span_is(id, ""))
-			input->repeat.call_id = mcp_id_key(&call->editor, id);
-	}
-}
-
-/* Version 2. The flow generates a missing key if the action has `unique`. */
+/* The flow generates a missing key if the action has `unique`. */
 static void read_client_key(struct mcp_call *call, struct str meta)
 {
 	struct request *request = call->request;
@@ -173,16 +107,6 @@ static void read_client_key(struct mcp_call *call, struct str meta)
 				     "with `unique.by` if it has an ID. Otherwise the client must "
 				     "send a key in _meta[\"io.counterfoil/token\"].";
 	}
-}
-
-struct str mcp_write_arguments(struct mcp_call *call)
-{
-	struct str arguments = SPAN_AT(call->message.params, "arguments");
-
-	if (mcp_call_is_version_2(call))
-		return arguments;
-	arguments = span_put(&call->editor, arguments, SPAN_PATH(MCP_ARGUMENT_OPERATION), STR(""));
-	return span_put(&call->editor, arguments, SPAN_PATH(MCP_ARGUMENT_RETRY), STR(""));
 }
 
 static void read_own(struct mcp_call *call, struct request_input *input)
@@ -250,24 +174,19 @@ static void read_wrapped(struct mcp_call *call, struct request_input *input)
 	};
 	const struct settings *settings = mcp_settings(call->session);
 	struct editor *editor = &call->editor;
-	struct str server = str_from(call->session->hello.name), body = mcp_write_arguments(call);
+	struct str server = str_from(call->session->hello.name);
+	struct str body = SPAN_AT(call->message.params, "arguments");
 	struct str upstream = arena_printf(&editor->mem, SETTINGS_MCP_PREFIX "%s", server.at);
 	const struct action *declared = settings_tool_action(settings, server, call->tool);
 	const char *refusal;
 	const struct action *action = action_with_approval(call, declared, &refusal);
 	struct request *request = call->request;
-	enum pattern_fit fit;
 
 	request->policy = policy_of_tool(settings, action, &mcp_transport, upstream);
-	request->policy.is_named &= declared != NULL;
-	if (call->envelope && call->envelope->job.task.len && !settings_is_version_2(settings))
-		request->policy.is_named = action_may_be_named(declared);
-	policy_use_pattern(&request->policy, mcp_named_pattern(call->session, call->tool, &fit));
 	request->policy.account = call->caller.account;
-	call->outgoing =
-		span_put(editor, call->message.text, SPAN_PATH("params", "arguments"), body);
+	call->outgoing = call->message.text;
 	/* If a continuation becomes a new write, the server must ask again. */
-	if (call->answers_round && settings_is_version_2(settings))
+	if (call->answers_round)
 		call->outgoing = span_put(editor, call->outgoing,
 					  SPAN_PATH("params", "inputResponses"), STR(""));
 	input->method = STR(TOOL_CALL_METHOD);
@@ -287,9 +206,6 @@ static void read_wrapped(struct mcp_call *call, struct request_input *input)
 	else if (action && !str_equal(action->tool, call->tool))
 		mcp_write_refuse(request, PROBLEM_REQUEST_MALFORMED,
 				 "Spell the tool's name exactly as its action does.");
-	else if (fit == FIT_RESEMBLES)
-		mcp_write_refuse(request, PROBLEM_REQUEST_MALFORMED,
-				 "Spell the tool's name exactly as --only does.");
 	else if (!declared && settings->undeclared == SETTINGS_UNDECLARED_DENY)
 		mcp_write_refuse(request, PROBLEM_UNDECLARED,
 				 "The gateway runs with undeclared: deny. Its operator can declare "
@@ -300,7 +216,6 @@ static void read_wrapped(struct mcp_call *call, struct request_input *input)
 		mcp_write_refuse(request, PROBLEM_UPGRADE_HOLD, refusal);
 }
 
-/* Like a direct call, it waits for as long as its client does, unless an action may queue it. */
 static void read_intercepted(struct mcp_call *call, struct request_input *input)
 {
 	const struct interception *run = call->session->run;
@@ -311,20 +226,6 @@ static void read_intercepted(struct mcp_call *call, struct request_input *input)
 	if (!call->answers_round)
 		atomic_fetch_add(&run->counters->writes, 1);
 	input->caller.tenant = call->envelope->tenant;
-	if (mcp_call_is_version_2(call))
-		return;
-	input->tasks[TASK_OF_RUN] = run->task_run;
-	if (run->task.len)
-		input->task = run->task;
-	request_task_scope(call->request, run->task, &input->tasks[TASK_OF_RUN]);
-	request_task_enter(call->request, call->envelope->job, run, call->request->policy.is_named);
-	input->observes_repeats = call->envelope->is_observed;
-	/* Retry arguments may be resent with a new token. The tool confirms for one credential. */
-	input->is_scope_renewable =
-		!call->is_confirmed_by_tool &&
-		SPAN_AT(call->message.params, "arguments", MCP_ARGUMENT_RETRY).len;
-	if (!call->request->policy.action)
-		input->wait_ms += call->request->policy.timeout_ms;
 }
 
 static void check_limits(struct mcp_call *call)
@@ -340,18 +241,10 @@ static void check_limits(struct mcp_call *call)
 	else if (mcp_call_names_other_task(call))
 		mcp_write_refuse(request, PROBLEM_FORBIDDEN,
 				 caller_explain_task(&call->caller, request->mem));
-	else if (call->header_attempt.len && !call->envelope && !mcp_call_is_version_2(call))
-		mcp_write_refuse(request, PROBLEM_REQUEST_MALFORMED,
-				 "The gateway's own MCP endpoint has no tasks. Send an idempotency "
-				 "key instead of Counterfoil-Attempt, or reach the server through "
-				 "counterfoil run.");
 	else if (request->input.body.len > request->policy.max_body)
-		mcp_write_refuse(
-			request, PROBLEM_BODY_TOO_LARGE,
-			request->policy.is_named || mcp_call_is_version_2(call)
-				? "The arguments are too large to protect. Raise limits.max_body, "
-				  "or the action's max_body, in the configuration file."
-				: "The arguments exceed limits.max_body.");
+		mcp_write_refuse(request, PROBLEM_BODY_TOO_LARGE,
+				 "The arguments are too large to protect. Raise limits.max_body, "
+				 "or the action's max_body, in the configuration file.");
 }
 
 void mcp_write_read(struct mcp_call *call)
@@ -378,9 +271,6 @@ void mcp_write_read(struct mcp_call *call)
 		.is_tool_call = true,
 		.wait_ms = mcp_settings(call->session)->mcp.wait_ms,
 	};
-	if (!mcp_call_is_version_2(call))
-		input->tasks[TASK_OF_RUN] =
-			attach_task_run(&call->session->hello, call->caller.account);
 	if (call->session->hello.task.id[0])
 		input->task = editor_copy(editor, str_from(call->session->hello.task.id));
 	if (call->own)
@@ -389,17 +279,10 @@ void mcp_write_read(struct mcp_call *call)
 		read_wrapped(call, input);
 	if (call->envelope)
 		read_intercepted(call, input);
-	if (mcp_call_is_version_2(call)) {
-		mcp_sender_read(call);
-		if (known_keys_have_version_1(call->request->policy.settings))
-			mcp_identify_as_version_1(call);
-		read_client_key(call, meta);
-	} else {
-		mcp_repeat_read(call);
-		mcp_named_read(call);
-		read_identity(call, meta, SPAN_AT(call->message.params, "arguments"));
-		mcp_write_set_key(call, input->token);
-	}
+	mcp_sender_read(call);
+	if (known_keys_have_version_1(call->request->policy.settings))
+		mcp_identify_as_version_1(call);
+	read_client_key(call, meta);
 	call->progress_token = SPAN_AT(meta, "progressToken");
 	call->has_fixed_wait = mcp_is_given(wait);
 	if (call->has_fixed_wait && !mcp_read_seconds(editor, wait, &input->wait_ms))

@@ -21,6 +21,10 @@ enum { RECENT_MS_MAX = 60 * 1000, TEXT_MAX = MCP_MESSAGE_MAX };
 
 static struct str tell_model(struct mcp_call *call, struct str result, struct str stored);
 static int64_t age_ms(const struct request *request);
+/* Adds a first text item. */
+static struct str add_to_content(struct editor *editor, struct str result, struct str text);
+/* Adds a first member to structuredContent, unless that is no object or has one of this name. */
+static struct str add_to_structure(struct editor *editor, struct str result, struct str text);
 
 struct str mcp_notice_mark_replay(struct mcp_call *call, struct str result, struct str stored)
 {
@@ -47,7 +51,7 @@ struct str mcp_notice_mark_replay(struct mcp_call *call, struct str result, stru
 bool mcp_notice_is_for_model(const struct mcp_call *call)
 {
 	return call->session->hello.is_installed && !mcp_enclosing_run(call->session).len &&
-	       !call->own && !call->envelope && mcp_call_is_version_2(call);
+	       !call->own && !call->envelope;
 }
 
 /* What a probe found or an operator supplied is as old as its write, however late it came. */
@@ -165,11 +169,11 @@ static struct str tell_model(struct mcp_call *call, struct str result, struct st
 	buf_printf(&text, ".");
 	write_consequences(&text, call->request);
 	note = editor_take(editor, &text);
-	noted = mcp_notice_add_to_structure(editor, result, note);
+	noted = add_to_structure(editor, result, note);
 	if (structured.len && !str_equal(structured, STR("null")) &&
 	    (noted.len == result.len || !fits_schema(call, SPAN_AT(noted, "structuredContent"))))
 		return as_error(call, result, stored);
-	return mcp_notice_add_to_content(editor, noted, note);
+	return add_to_content(editor, noted, note);
 }
 
 struct str mcp_notice_append(struct mcp_call *call, struct str result, struct str text)
@@ -180,11 +184,11 @@ struct str mcp_notice_append(struct mcp_call *call, struct str result, struct st
 	struct buf all;
 
 	result = mcp_result_add_text(editor, result, text);
-	if (!call->own || !mcp_call_is_version_2(call))
+	if (!call->own)
 		return result;
 	earlier = span_text(editor, span_at(result, path));
 	if (!earlier.len)
-		return mcp_notice_add_to_structure(editor, result, text);
+		return add_to_structure(editor, result, text);
 	buf_init(&all, TEXT_MAX);
 	buf_printf(&all, "%.*s\n%.*s", STR_ARG(earlier), STR_ARG(text));
 	return span_put(editor, result, path, span_quote(editor, editor_take(editor, &all)));
@@ -205,7 +209,7 @@ static struct str concatenate(struct editor *editor, struct str first, struct st
 	return editor_take(editor, &out);
 }
 
-struct str mcp_notice_add_to_content(struct editor *editor, struct str result, struct str text)
+static struct str add_to_content(struct editor *editor, struct str result, struct str text)
 {
 	struct str first = SPAN_AT(mcp_result_add_text(editor, STR("{}"), text), "content");
 
@@ -213,7 +217,7 @@ struct str mcp_notice_add_to_content(struct editor *editor, struct str result, s
 			concatenate(editor, first, SPAN_AT(result, "content")));
 }
 
-struct str mcp_notice_add_to_structure(struct editor *editor, struct str result, struct str text)
+static struct str add_to_structure(struct editor *editor, struct str result, struct str text)
 {
 	struct str structured = SPAN_AT(result, "structuredContent"), first;
 

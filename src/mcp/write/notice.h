@@ -7,7 +7,7 @@
 
 #include "mcp/session/session.h"
 
-/* The call is a version 2 wrapper's with --installed, outside a run, so its client is a model. */
+/* The call is a wrapper's with --installed, outside a run, so its client is a model. */
 bool mcp_notice_is_for_model(const struct mcp_call *call);
 
 /*
@@ -15,11 +15,5 @@ bool mcp_notice_is_for_model(const struct mcp_call *call);
  * becomes an error that quotes `stored` if its structured content cannot take the note.
  */
 struct str mcp_notice_mark_replay(struct mcp_call *call, struct str result, struct str stored);
-
-/* Adds a first text item. */
-struct str mcp_notice_add_to_content(struct editor *editor, struct str result, struct str text);
-
-/* Adds a first member to structuredContent, unless that is no object or has one of this name. */
-struct str mcp_notice_add_to_structure(struct editor *editor, struct str result, struct str text);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * The text of a tool call's refusal in version 2 (see refusal_text.h).
+ * The text of a tool call's refusal  (see refusal_text.h).
  *
  * A model reads it. One that ends by itself addresses no operator, and has at most three lines and
  * BRIEF_MAX characters before the response that it quotes. That comes last.

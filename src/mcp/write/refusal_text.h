@@ -4,11 +4,11 @@
 
 #include "mcp/session/intercepted.h"
 
-/* The whole text for a result that has a problem, in version 2. `id` is its operation's. */
+/* The whole text for a result that has a problem. `id` is its operation's. */
 struct str mcp_describe_refusal(struct mcp_call *call, struct request_result result,
 				const char *id);
 
-/* The parts that version 1's texts share, in result.c. */
+/* In result.c */
 
 /* The upstream's response in the form in which the agent sees it. */
 struct str mcp_shown_answer(struct mcp_call *call, const struct store_answer *answer);

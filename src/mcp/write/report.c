@@ -1,14 +1,10 @@
 /* Adds the calls of an intercepted server to its run's report and counters. */
 #include "attach/hub.h"
-#include "gate/flow/version_1/task.h"
-#include "gate/flow/version_1/task_scan.h"
 #include "gate/report/coverage.h"
 #include "gate/report/declared_report.h"
 #include "gate/report/intercepted.h"
 #include "gate/report/open_writes.h"
-#include "gate/report/rejection.h"
-#include "gate/report/version_1/keyless_report.h"
-#include "gate/report/version_1/replay_report.h"
+#include "gate/report/run_history.h"
 #include "mcp/session/intercepted.h"
 
 static struct report_item item_of(const struct mcp_session *session, struct str tool)
@@ -35,8 +31,6 @@ static struct report_item call_item(const struct mcp_call *call, enum report_kin
 {
 	struct report_item item = item_of(call->session, call->tool);
 
-	if (!mcp_call_is_version_2(call))
-		task_report_name_run(call->request, STR(""), &item);
 	item.kind = kind;
 	item.id = call->request->result.id;
 	memcpy(&item.content, call->request->fingerprint.bytes, sizeof(item.content));
@@ -48,7 +42,7 @@ const struct hub_report *mcp_task_find_run(const struct mcp_session *session)
 {
 	struct str id = mcp_enclosing_run(session);
 
-	if (!id.len && mcp_is_version_2(session))
+	if (!id.len)
 		id = str_from(session->hello.own_run);
 	list_for_each_entry (const struct hub_report, run, &session->hub->attach->reports, link) {
 		if (id.len && str_equal(run->run, id))
@@ -68,7 +62,7 @@ static struct run_report *report_of(const struct mcp_session *session)
 }
 
 /* Only inside a run. */
-static struct task_history *history_of(const struct mcp_session *session)
+static struct run_history *history_of(const struct mcp_session *session)
 {
 	return session->run ? session->run->history : mcp_task_find_run(session)->history;
 }
@@ -82,15 +76,7 @@ static struct run_counters *counters_of(const struct mcp_call *call)
 		return NULL;
 	if (call->envelope)
 		return call->session->run->counters;
-	if (mcp_call_is_version_2(call))
-		return enclosing ? enclosing->counters : NULL;
-	list_for_each_entry (const struct hub_report, run, &call->session->hub->attach->reports,
-			     link) {
-		if (run->is_version_2 &&
-		    str_equal(run->run, str_from(call->session->hello.enclosing_run)))
-			return run->counters;
-	}
-	return NULL;
+	return enclosing ? enclosing->counters : NULL;
 }
 
 void mcp_report_begin(const struct mcp_call *call)
@@ -140,12 +126,11 @@ void mcp_report_claim(struct mcp_call *call)
 {
 	struct report_item item;
 
-	if (!call->envelope && mcp_call_is_version_2(call) && report_of(call->session))
+	if (!call->envelope && report_of(call->session))
 		add(call, REPORT_IN_FLIGHT, 0);
 	if (!call->envelope)
 		return;
 	item = call_item(call, REPORT_IN_FLIGHT);
-	intercepted_retract_hold(call->request, &item.place, call->session->run->report);
 	run_report_remove_unsent(call->session->run->report, &item, true);
 	run_report_add(call->session->run->report, &item);
 }
@@ -166,55 +151,6 @@ static void report_outcome(const struct mcp_call *call, bool is_delivered)
 	}
 	if (result->outcome == OUTCOME_NOT_SENT && call->rpc.unreachable)
 		add(call, REPORT_NOT_SENT, call->rpc.unreachable);
-	if (is_delivered && request->input.repeat_kind == REPEAT_IDEMPOTENT)
-		run_report_supersede(report, call_item(call, REPORT_NONE).content);
-}
-
-/* Setting a value back, and a repeat that was confirmed, are intended. A task lists the latter. */
-static enum report_kind duplicate_kind(const struct request *request)
-{
-	enum repeat_kind kind = request->input.repeat_kind;
-	enum repeat_again again = request->repeat.again;
-
-	if (request->named) /* its key was free */
-		return REPORT_NONE;
-	if (request->repeat.observed.withheld)
-		return REPORT_OBSERVED;
-	if (request->input.tasks[TASK_OF_RUN].run &&
-	    (again == AGAIN_CONFIRMED || str_starts_with(request->token, STR(STORE_AGAIN_PREFIX))))
-		return REPORT_CONFIRMED;
-	if (!again || again == AGAIN_CONFIRMED ||
-	    (kind != REPEAT_GUARDED && again != AGAIN_LATE && request->repeat.facts.is_followed))
-		return REPORT_NONE;
-	return request->repeat.facts.is_elsewhere ? REPORT_VARIANT : intercepted_repeat_kind(again);
-}
-
-/* After a redirect or a 401, the request that sends a repeat meets only the unsent operation. */
-void mcp_report_duplicate(const struct mcp_call *call, const struct report_place *place,
-			  struct run_report *report)
-{
-	const struct request *request = call->request;
-	struct mcp_duplicate *noted =
-		&call->session->duplicates[request->fingerprint.bytes[0] % MCP_DUPLICATES_MAX];
-	enum report_kind kind = duplicate_kind(request);
-	bool is_guarded = request->input.repeat_kind == REPEAT_GUARDED;
-	struct report_item item = {.id = request->result.id, .place = *place};
-
-	if (kind)
-		*noted = (struct mcp_duplicate){request->result.id, kind};
-	else if (operation_id_equal(&noted->id, &request->result.id))
-		kind = noted->kind;
-	if (!kind || request->input.repeat_kind == REPEAT_IDEMPOTENT ||
-	    !keyless_may_take_effect(request))
-		return;
-	item.kind = kind;
-	item.detail = DETAIL_NEEDS_FIELD; /* --repeatable outweighs an --only without one */
-	if ((is_guarded && kind != REPORT_OBSERVED) || kind == REPORT_VARIANT)
-		item.detail = DETAIL_GUARDED;
-	if (request->policy.is_named && kind != REPORT_OBSERVED && kind != REPORT_CONFIRMED)
-		item.detail = DETAIL_NAMED;
-	run_report_add(report, &item);
-	atomic_fetch_add(&report->repeats, kind != REPORT_OBSERVED);
 }
 
 static void count(const struct mcp_call *call)
@@ -230,38 +166,6 @@ static void count(const struct mcp_call *call)
 		atomic_fetch_add(&counters->answered, 1);
 	else
 		intercepted_count(call->request, counters);
-}
-
-void mcp_report_result(struct mcp_call *call, bool is_delivered)
-{
-	const struct interception *run = call->session->run;
-	struct report_item item;
-
-	if (!call->envelope && call->request->rules.has_unique &&
-	    call->request->result.has_operation && report_of(call->session))
-		report_outcome(call, is_delivered);
-	if (!call->envelope) {
-		count(call);
-		return;
-	}
-	item = call_item(call, REPORT_NONE);
-	coverage_add_route(run->coverage, &item.place);
-	rejection_report_result(call->request, &item.place, run->report);
-	resend_report(call->request, &item.place, run->report);
-	if (call->request->result.has_operation) {
-		report_outcome(call, is_delivered);
-		mcp_report_duplicate(call, &item.place, run->report);
-		if (!call->request->policy.is_named && keyless_suggests_idempotent(call->request))
-			add(call, REPORT_BLOCKED, 0);
-		intercepted_report_hold(call->request, &item.place, run->report);
-		task_report(call->request, &item.place, run->report);
-		replay_report(call->request, &item.place,
-			      !call->kind.is_chosen && !call->request->rules.has_once &&
-				      !call->session->is_route_guarded,
-			      run->history);
-		task_scan_end(call->request, run->scans, &item.place);
-	}
-	count(call);
 }
 
 bool mcp_report_review(struct request *request)

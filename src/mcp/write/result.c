@@ -4,7 +4,6 @@
  */
 #include "base/shell_word.h"
 #include "gate/flow/declared/promise.h"
-#include "gate/flow/version_1/named.h"
 #include "gate/report/declared_report.h"
 #include "gate/tap.h"
 #include "mcp/protocol/schema.h"
@@ -34,7 +33,7 @@ static struct str metadata(struct mcp_call *call, const struct request_result *r
 	json_pair(&json, "outcome", str_from(outcome_text(result)));
 	if (result->has_operation) {
 		json_pair(&json, "id", str_from(id));
-		if (!call->request->is_reuse || call->request->input.repeat.match == MATCH_KEY)
+		if (!call->request->is_reuse)
 			json_pair(&json, "token", call->request->token);
 		json_pair(&json, "state", str_from(operation_state_name(result->state)));
 	}
@@ -114,11 +113,6 @@ struct str mcp_quote_last_error(struct mcp_call *call)
 	return mcp_quote(&call->editor, mcp_shown_answer(call, &answer));
 }
 
-static void write_last_error(struct buf *out, struct mcp_call *call)
-{
-	mcp_write_detail(out, "The server returned", mcp_quote_last_error(call));
-}
-
 void mcp_write_data_option(struct buf *out, const struct mcp_call *call)
 {
 	if (mcp_shown_data(call->session))
@@ -139,8 +133,7 @@ static bool needs_structured_content(const struct mcp_call *call,
 				     const struct request_result *result)
 {
 	return !result->problem.problem && result->state == STATE_COMPLETED &&
-	       call->tool_flags & TOOL_HAS_OUTPUT_SCHEMA && mcp_call_is_version_2(call) &&
-	       is_finding(call, result);
+	       call->tool_flags & TOOL_HAS_OUTPUT_SCHEMA && is_finding(call, result);
 }
 
 /* What the operation ended with, unless the tool result itself shows that. */
@@ -150,25 +143,35 @@ static void write_ending(struct buf *out, struct mcp_call *call,
 	const struct store_operation *operation = &call->request->command.operation;
 	struct editor *editor = &call->editor;
 
-	if (!result->body.len && (!result->status || result->problem.problem))
+	if (!result->body.len && !result->status)
 		buf_printf(out, result->state == STATE_COMPLETED
 					? " It succeeded, but its response is not stored."
 					: " No response is stored for it.");
 	else if (is_finding(call, result))
 		mcp_write_detail(out, "Found", mcp_quote(editor, result->body));
-	else if (result->problem.problem)
-		mcp_write_detail(out, "It returned", mcp_quote(editor, response_of(call, result)));
 	mcp_write_detail(out, "Reason", operation->reason);
 	mcp_write_detail(out, "Reference", operation->reference);
 }
 
-/* A result from another scope is not shown: it says nothing about this one. */
-static void describe_repeat(struct buf *out, struct mcp_call *call,
-			    const struct request_result *result, const char *id)
+/* A tool may report an error after its effect, or report one in an ordinary result. */
+static bool is_only_reported(const struct mcp_call *call, const struct request_result *result)
 {
-	mcp_repeat_write_hold(out, call, id);
-	if (!call->request->repeat.facts.is_elsewhere && !call->request->repeat.facts.is_open)
-		write_ending(out, call, result);
+	return !call->own && !call->request->command.operation.decided_by.len &&
+	       result->status != TOOL_CALL_FOUND &&
+	       (result->state == STATE_COMPLETED || result->state == STATE_FAILED);
+}
+
+static void write_doubt(struct buf *out, const struct mcp_call *call,
+			const struct request_result *result)
+{
+	if (!is_only_reported(call, result) || result->status == MCP_STORED_REJECTION)
+		return;
+	if (result->state == STATE_FAILED)
+		buf_printf(out, " That call returned an error, but it may have taken effect. Check "
+				"that first.");
+	else
+		buf_printf(out, " Even if its result reports an error, that call may have taken "
+				"effect; check that first.");
 }
 
 static void describe_replay(struct buf *out, struct mcp_call *call,
@@ -179,7 +182,7 @@ static void describe_replay(struct buf *out, struct mcp_call *call,
 	char when[25];
 
 	time_format(operation->created_ms, when);
-	if (result->outcome == OUTCOME_REUSED && !call->request->rules.has_once) {
+	if (result->outcome == OUTCOME_REUSED) {
 		buf_printf(out, "A write with the same business key exists");
 		consequence =
 			", so this call was not run, and any other arguments were not applied.";
@@ -192,25 +195,16 @@ static void describe_replay(struct buf *out, struct mcp_call *call,
 	} else {
 		buf_printf(out, "An identical call was already made at %s", when);
 	}
-	mcp_repeat_write_state(out, call, result);
+	if (!is_only_reported(call, result))
+		buf_printf(out, " (state: %s)", operation_state_name(result->state));
 	buf_printf(out, "%s", consequence);
-	if (!result->problem.problem && !is_finding(call, result))
+	if (!is_finding(call, result))
 		buf_printf(out, " This is that call's result.");
-	mcp_repeat_write_doubt(out, call, result);
-}
-
-/* A confirmation that names this operation would run that call. */
-static bool holds_other_call(const struct mcp_call *call, const struct operation_id *id)
-{
-	const struct mcp_held *held = mcp_confirm_find(call, id);
-
-	return held && held->params.len && !held->params.is_spoiled &&
-	       mcp_confirm_is_by_tool(call) &&
-	       !str_equal(SPAN_AT(buf_str(&held->params), "arguments"), call->request->input.body);
+	write_doubt(out, call, result);
 }
 
 static void describe_end(struct buf *out, struct mcp_call *call,
-			 const struct request_result *result, const char *id)
+			 const struct request_result *result)
 {
 	if (result->is_replay)
 		describe_replay(out, call, result);
@@ -224,122 +218,6 @@ static void describe_end(struct buf *out, struct mcp_call *call,
 	if (operation_is_open(result->state))
 		buf_printf(out,
 			   "\nThe upstream is still working. Follow it with " MCP_TOOL_STATUS ".");
-	else if (result->is_replay && result->outcome != OUTCOME_REUSED &&
-		 !holds_other_call(call, &result->id))
-		mcp_repeat_write_advice(out, call, id);
-}
-
-static bool may_simply_run_again(const struct mcp_call *call)
-{
-	return call->is_keyless && call->request->input.repeat_kind == REPEAT_IDEMPOTENT;
-}
-
-static void describe_idempotent_unknown(struct buf *out, struct mcp_call *call)
-{
-	buf_printf(out, "The write may or may not have happened. The tool is idempotent, so it is "
-			"safe to send the same call again at any time.");
-	write_last_error(out, call);
-}
-
-/* The command has no verdict, so that pasting it unchecked resolves nothing. */
-static void describe_unknown(struct buf *out, struct mcp_call *call,
-			     const struct request_result *result, const char *id)
-{
-	buf_printf(
-		out,
-		"The write may or may not have happened. Do not retry it with other arguments. ");
-	mcp_repeat_write_block(out, call);
-	if (policy_first_look_ms(&call->request->policy))
-		buf_printf(out,
-			   "The gateway is checking; send the same call later to learn more. ");
-	buf_printf(out,
-		   "Do not run the commands below yourself. Ask a person to check whether it "
-		   "happened, and then to add their verdict and evidence to this one:\n"
-		   "counterfoil op resolve %s",
-		   id);
-	mcp_write_data_option(out, call);
-	buf_printf(out,
-		   "\nThis one shows what to look for, and how to give the verdict:\n"
-		   "counterfoil op show %s",
-		   id);
-	mcp_write_data_option(out, call);
-	if (call->request->input.tasks[TASK_OF_RUN].run)
-		buf_printf(out, "\nIf it happened, the task needs its result in --response FILE.");
-	mcp_write_detail(out, "For that person", mcp_result_error_advice(call));
-	mcp_write_detail(out, "Reason", call->request->command.operation.reason);
-	write_last_error(out, call);
-}
-
-static void write_console(struct buf *out, const struct mcp_call *call, const char *id)
-{
-	struct str console = call->request->policy.settings->console.url.text;
-
-	if (!console.len)
-		console = str_from(atomic_load(&call->session->hub->console));
-	/* The model reads this text, so it must never hold a link that signs in. */
-	buf_printf(
-		out,
-		"\nA person can also decide at %.*s/#/approvals/%s after signing in, for example "
-		"with the link from:\ncounterfoil console",
-		STR_ARG(console), id);
-	mcp_write_data_option(out, call);
-}
-
-static void describe_approval(struct buf *out, const struct mcp_call *call, const char *id)
-{
-	buf_printf(out,
-		   "The call has not run. Do not approve it yourself or work around it. Ask a "
-		   "person to run:\ncounterfoil approve %s",
-		   id);
-	mcp_write_data_option(out, call);
-	write_console(out, call, id);
-	buf_printf(out, "\nOnce it is approved, the gateway sends it.");
-}
-
-static void write_resend(struct buf *out, const struct mcp_call *call)
-{
-	buf_printf(out, " To get its result, send the same call again.");
-	mcp_repeat_write_window(out, call, "the write");
-}
-
-static void describe_open(struct buf *out, struct mcp_call *call, enum outcome outcome,
-			  const char *id)
-{
-	if (named_is_discarded(call->request) && call->request->result.problem.detail) {
-		buf_printf(out, "%s", call->request->result.problem.detail);
-		if (problem_ends_with_command(&call->request->result.problem))
-			mcp_write_data_option(out, call);
-		return;
-	}
-	if (outcome == OUTCOME_AWAITING_APPROVAL)
-		describe_approval(out, call, id);
-	else if (outcome == OUTCOME_QUEUED)
-		buf_printf(out,
-			   "The write has not run yet. The gateway sends it when its turn comes.");
-	else
-		buf_printf(out, "The write is still in progress.");
-	if (call->request->is_reuse)
-		buf_printf(out, " It is an earlier call with the same business key. To get its "
-				"result, send this call again.");
-	else if (mcp_confirm_is_by_tool(call))
-		write_resend(out, call);
-	else
-		buf_printf(
-			out,
-			" To get its result, send the same arguments plus " MCP_ARGUMENT_OPERATION
-			": \"%s\".",
-			id);
-}
-
-/* Other refusals come before the call is compared with earlier ones. */
-static void write_safe_retry(struct buf *out, const struct mcp_call *call, enum outcome outcome)
-{
-	if (outcome == OUTCOME_NOT_SENT || outcome == OUTCOME_LOCKED) {
-		buf_printf(out, "\nIt is safe to send the same call again at any time.");
-		return;
-	}
-	buf_printf(out, "\nSend the same call again later.");
-	mcp_repeat_write_window(out, call, "any earlier identical call");
 }
 
 void mcp_write_lock_holder(struct buf *out, const struct problem_facts *problem)
@@ -352,73 +230,19 @@ void mcp_write_lock_holder(struct buf *out, const struct problem_facts *problem)
 	}
 }
 
-static void describe_refusal(struct buf *out, struct mcp_call *call,
-			     const struct request_result *result)
-{
-	const struct problem_facts *problem = &result->problem;
-	enum advice advice = problem_advice(problem);
-
-	buf_printf(out, "This call was not run. ");
-	problem_message(out, problem);
-	if (problem_ends_with_command(problem))
-		mcp_write_data_option(out, call);
-	mcp_write_lock_holder(out, problem);
-	if (result->outcome == OUTCOME_NOT_SENT)
-		write_last_error(out, call);
-	if (problem->problem == PROBLEM_RESTORE_HOLD || problem->problem == PROBLEM_UPGRADE_HOLD)
-		buf_printf(out,
-			   "\nDo not run that command yourself; tell the user. If you sent this "
-			   "call before, it may already have run, so do not retry it.");
-	else if (advice == ADVICE_SAME_KEY || result->outcome == OUTCOME_LOCKED)
-		write_safe_retry(out, call, result->outcome);
-	else if (advice == ADVICE_FIX)
-		buf_printf(out, "\nCorrect the call before you send it again.");
-	else
-		buf_printf(out, "\nDo not retry it; tell the user.");
-}
-
-static bool needs_only_message(const struct request_result *result)
-{
-	return result->problem.problem == PROBLEM_STORE_UNAVAILABLE &&
-	       result->outcome == OUTCOME_UNKNOWN && !result->is_replay;
-}
-
 static struct str describe(struct mcp_call *call, const struct request_result *result,
 			   const char *id)
 {
-	bool is_repeat = result->problem.problem == PROBLEM_POSSIBLE_REPEAT;
-	enum outcome outcome = result->outcome;
 	struct buf out;
 
-	if (result->problem.problem && mcp_call_is_version_2(call))
+	if (result->problem.problem)
 		return mcp_describe_refusal(call, *result, id);
 	buf_init(&out, TEXT_MAX);
-	if (!outcome || outcome == OUTCOME_REFUSED)
-		buf_printf(&out, "Counterfoil: %s", is_repeat ? "held" : "rejected");
-	else
-		buf_printf(&out, "Counterfoil: %s", outcome_name(outcome));
-	if (result->has_operation && !is_repeat)
+	buf_printf(&out, "Counterfoil: %s", outcome_text(result));
+	if (result->has_operation)
 		buf_printf(&out, " (operation %s)", id);
 	buf_printf(&out, ". ");
-	if (is_repeat)
-		describe_repeat(&out, call, result, id);
-	else if (needs_only_message(result))
-		problem_message(&out, &result->problem);
-	else if (result->is_replay || outcome == OUTCOME_CREATED)
-		describe_end(&out, call, result, id);
-	else if (outcome == OUTCOME_UNKNOWN && may_simply_run_again(call))
-		describe_idempotent_unknown(&out, call);
-	else if (outcome == OUTCOME_UNKNOWN)
-		describe_unknown(&out, call, result, id);
-	else if (outcome == OUTCOME_RUNNING || outcome == OUTCOME_QUEUED ||
-		 outcome == OUTCOME_AWAITING_APPROVAL)
-		describe_open(&out, call, outcome, id);
-	else if (result->problem.problem == PROBLEM_KEY_REUSED && !result->problem.detail)
-		buf_printf(&out, "This call was not run: that operation has another tool or other "
-				 "arguments. For a new write, omit " MCP_ARGUMENT_OPERATION
-				 " and " MCP_ARGUMENT_RETRY ", or use a new idempotency key.");
-	else
-		describe_refusal(&out, call, result);
+	describe_end(&out, call, result);
 	return editor_take(&call->editor, &out);
 }
 
@@ -450,7 +274,7 @@ bool mcp_result_respond(struct mcp_call *call, struct str result)
 /* Clients reject a success that lacks the structured content which the tool promises. */
 static bool is_plain_success(const struct mcp_call *call, const struct request_result *result)
 {
-	if (result->problem.problem && mcp_call_is_version_2(call))
+	if (result->problem.problem)
 		return false;
 	return (result->outcome == OUTCOME_CREATED || result->outcome == OUTCOME_REPLAYED ||
 		result->outcome == OUTCOME_REUSED) &&
@@ -480,7 +304,7 @@ static bool send_with_metadata(struct mcp_call *call, const struct request_resul
 						 metadata(call, result, id)));
 }
 
-/* In version 2 the sender gets the server's own response, once the outcome is stored. */
+/* The sender gets the server's own response, once the outcome is stored. */
 static bool gets_own_response(const struct mcp_call *call, const struct request_result *result)
 {
 	return call->response_kind && !call->request->must_settle &&
@@ -508,7 +332,7 @@ static struct str plain_success(struct mcp_call *call, struct str found)
 	struct str content = SPAN_AT(found, "structuredContent");
 
 	content = content.len ? content : found;
-	if (!mcp_call_is_version_2(call) || !str_starts_with(content, STR("{")))
+	if (!str_starts_with(content, STR("{")))
 		return STR("{}");
 	return mcp_result_of(&call->editor, content, false);
 }
@@ -547,8 +371,7 @@ bool mcp_result_send(struct mcp_call *call, const struct request_result *result)
 		return strcmp(call->response_kind, "error") == 0
 			       ? mcp_call_respond(call, "error", call->response)
 			       : send_with_metadata(call, result, call->response);
-	if (call->own && call->request && call->request->relays_own_attempt &&
-	    mcp_call_is_version_2(call))
+	if (call->own && call->request && call->request->relays_own_attempt)
 		body = mcp_result_of(editor, response_of(call, result), true);
 	else if (is_text)
 		body = is_plain_success(call, result) ? plain_success(call, body)
@@ -561,14 +384,8 @@ bool mcp_result_send(struct mcp_call *call, const struct request_result *result)
 		return mcp_call_respond(call, "error", body);
 	else if (call->envelope && mcp_is_extension_result(body))
 		return mcp_call_respond(call, "result", body);
-	else if (mcp_call_is_version_2(call))
+	else
 		return send_with_metadata(call, result, body);
 	operation_id_write(&result->id, id);
-	if (!is_text && result->outcome == OUTCOME_REPLAYED && !call->request->rules.has_once &&
-	    !call->request->input.tasks[TASK_OF_RUN].is_exact &&
-	    call->request->repeat.decision.verdict == REPEAT_REPLAY)
-		body = mcp_repeat_add_notice(call, body, describe(call, result, id));
-	else if (is_text || call->own || result->outcome != OUTCOME_CREATED)
-		body = add_description(call, result, body, id);
-	return send_with_metadata(call, result, body);
+	return send_with_metadata(call, result, add_description(call, result, body, id));
 }

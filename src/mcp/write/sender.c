@@ -1,5 +1,5 @@
 /*
- * Describes who sends a version 2 tool call, and where to (see request_sender).
+ * Describes who sends a tool call, and where to (see request_sender).
  *
  * A local server has no headers, so the digest of its secrets takes the place of Authorization. No
  * server receives that field.

@@ -8,10 +8,7 @@
 #include "core/text.h"
 #include "mcp/session/session.h"
 
-enum {
-	REASON_MAX = 1024,
-	STOP_GRACE_MS = 2000, /* for a response; most servers send none after a cancellation */
-};
+enum { REASON_MAX = 1024 };
 
 static bool has_any(struct str text, const char *const *parts)
 {
@@ -72,8 +69,4 @@ void mcp_write_cancel(struct mcp_call *call, struct editor *editor,
 		mcp_remote_notify(rpc, line);
 	else
 		mcp_server_notify(session, line, NULL);
-	/* An action's probe must not look while a server that ignored this is still working. */
-	if (!call->request->policy.action && !call->request->named &&
-	    !policy_is_keyed(&call->request->policy))
-		loop_timer_start(session->loop, &rpc->timeout, STOP_GRACE_MS);
 }

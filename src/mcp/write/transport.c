@@ -4,25 +4,11 @@
 #include "mcp/session/intercepted.h"
 #include "mcp/session/named.h"
 
-enum { ROUNDS_MAX = 100, ERROR_SCAN_MAX = 1024, RETRY_WAIT_MS = 3000, RETRY_POLL_MS = 10 };
+enum { ROUNDS_MAX = 100, ERROR_SCAN_MAX = 1024 };
 
 static const char needs_input[] =
 	"{\"isError\":true,\"content\":[{\"type\":\"text\",\"text\":\"Counterfoil: the tool "
 	"asked for more input (input_required), and no client continued the call.\"}]}";
-
-static const char stopped[] = "{\"isError\":true,\"content\":[{\"type\":\"text\",\"text\":"
-			      "\"Counterfoil: the user stopped this call while it ran. Some or all "
-			      "of its work may have been done, so check before you repeat it.\"}]}";
-
-static const char retry_not_sent[] =
-	"{\"isError\":true,\"content\":[{\"type\":\"text\",\"text\":\"Counterfoil: this retry "
-	"did not reach the server. The earlier call may have taken effect. Send the same call "
-	"again, with the same arguments.\"}]}";
-
-static const char retry_lapsed[] =
-	"{\"isError\":true,\"content\":[{\"type\":\"text\",\"text\":\"Counterfoil: this call "
-	"was not run. An identical call returned an error, but it may have taken effect. Check "
-	"that first, and do not retry it with other arguments.\"}]}";
 
 static void finish(struct mcp_call *call, enum sending sending, const char *failure)
 {
@@ -89,8 +75,6 @@ bool mcp_forward_response(struct forward *forward, const struct mcp_rpc *rpc, in
 	if (rpc->scope)
 		buf_printf(&forward->answer_headers, MCP_SCOPE_HEADER "%lld\r\n",
 			   (long long)rpc->scope);
-	if (mcp_named_lines_have_key(forward->headers))
-		buf_append_str(&forward->answer_headers, STR(MCP_NAMED_HEADER ": key\r\n"));
 	forward_head(forward);
 	for (; body.len; body = str_from_index(body, CALL_PIECE_MAX)) {
 		size_t len = body.len < CALL_PIECE_MAX ? body.len : CALL_PIECE_MAX;
@@ -104,7 +88,6 @@ bool mcp_forward_response(struct forward *forward, const struct mcp_rpc *rpc, in
 static void complete(struct mcp_call *call, int status, struct str body)
 {
 	call->response = editor_copy(&call->editor, body);
-	status = mcp_trace_complete(call, status);
 	if (mcp_forward_response(&call->request->forward, &call->rpc, status, body))
 		finish(call, SENDING_ANSWERED, NULL);
 	else
@@ -140,19 +123,6 @@ static void round_not_sent(struct mcp_call *write, struct mcp_call *client)
 	mcp_call_abandon(client);
 }
 
-/* The next retry takes this one's place, unless the proof has lapsed. */
-static void retry_was_not_sent(struct mcp_call *write)
-{
-	complete(write, MCP_STORED_TOOL_ERROR,
-		 str_from(write->retried->is_unproven ? retry_lapsed : retry_not_sent));
-}
-
-static bool has_rules(const struct mcp_call *write)
-{
-	return write->request->policy.action || write->request->named ||
-	       policy_is_keyed(&write->request->policy);
-}
-
 static void on_done(struct mcp_rpc *rpc, enum sending sending, const struct mcp_message *response)
 {
 	struct mcp_call *write = list_entry(rpc, struct mcp_call, rpc), *client = rpc->call;
@@ -163,10 +133,6 @@ static void on_done(struct mcp_rpc *rpc, enum sending sending, const struct mcp_
 	if (!response) {
 		if (write->round && sending == SENDING_NEVER_LEFT)
 			round_not_sent(write, client);
-		else if (write->retried && sending == SENDING_NEVER_LEFT)
-			retry_was_not_sent(write);
-		else if (rpc->is_stopped && sending == SENDING_UNCLEAR && !has_rules(write))
-			complete(write, MCP_STORED_TOOL_ERROR, str_from(stopped));
 		else
 			finish(write, sending, rpc->failure);
 		return;
@@ -177,37 +143,19 @@ static void on_done(struct mcp_rpc *rpc, enum sending sending, const struct mcp_
 		mcp_continuation_ask(write, response->result);
 		return;
 	}
-	if (mcp_passes_extensions(write->session) && !has_rules(write) && !response->error.len &&
-	    mcp_is_extension_result(body))
-		status = MCP_STORED_RESULT; /* such as a task's handle, which a retry needs too */
 	if (status == MCP_STORED_SIGN_IN && write->round)
 		status = MCP_STORED_RPC_ERROR; /* its earlier rounds did run */
-	if ((status == MCP_STORED_SIGN_IN || status == MCP_STORED_REJECTION) && write->retried)
-		status = MCP_STORED_RPC_ERROR; /* and so did the call that it retries */
-	if (status == MCP_STORED_REJECTION && !has_rules(write) &&
-	    mcp_error_code(&write->editor, body) == RPC_INVALID_PARAMS)
-		status = MCP_STORED_RPC_ERROR; /* tools also raise it halfway through their work */
-	if (client && client != write && status != MCP_STORED_UNCLEAR &&
-	    !(status == MCP_STORED_RPC_ERROR && has_rules(write) && !mcp_call_is_version_2(write)))
+	if (client && client != write && status != MCP_STORED_UNCLEAR)
 		client->response = editor_copy(&client->editor, body);
-	if (client && status != MCP_STORED_UNCLEAR && mcp_call_is_version_2(write))
+	if (client && status != MCP_STORED_UNCLEAR)
 		client->response_kind = response->error.len ? "error" : "result";
-	if (!write->retried)
-		mcp_decline_note_result(rpc);
 	complete(write, status, body);
 }
 
 void mcp_transport_send(struct mcp_call *write, struct mcp_call *client, struct str line)
 {
-	const struct mcp_attempt attempt = {
-		.id = &write->request->result.id,
-		.retried = write->retried,
-		.is_confirmed = mcp_write_is_confirmed(write),
-	};
-	bool may_send = mcp_trace_send(client->session, &write->trace, &attempt);
-
 	/* Rules need the outcome, so the server must not answer with the handle of an MCP task. */
-	if (has_rules(write) && client->envelope && !client->envelope->is_signed)
+	if (client->envelope && !client->envelope->is_signed)
 		line = mcp_adapt_request(&client->editor, &(struct mcp_message){.text = line});
 	write->state = CALL_SENT;
 	loop_timer_cancel(&write->timeout);
@@ -218,11 +166,9 @@ void mcp_transport_send(struct mcp_call *write, struct mcp_call *client, struct 
 		.is_write = true,
 		.operation = write->request->result.id,
 		.is_stopped = client->is_stopped,
-		.consent = write->rpc.consent,
-		.trace = write->trace,
 	};
 	mcp_rpc_begin(client->session, &write->rpc, write->request->policy.timeout_ms);
-	if (may_send && !client->is_stopped && !client->editor.has_failed)
+	if (!client->is_stopped && !client->editor.has_failed)
 		mcp_rpc_write(&write->rpc, line);
 }
 
@@ -233,60 +179,6 @@ static void report_unsent(struct loop_task *task)
 	finish(request->owner, SENDING_NEVER_LEFT, "The gateway ran out of memory.");
 }
 
-static void on_turn(struct loop_timer *timer);
-
-/*
- * A retry would repeat a running write that turns out to be no creation. And while a retry runs,
- * any write may be the retry's, so another call's would be held as changed.
- */
-static bool must_wait(const struct mcp_call *call)
-{
-	int64_t waited_ms = (env_monotonic_us(call->session->loop->env) - call->sent_us) / 1000;
-
-	if (call->retried)
-		return call_trace_is_undecided(call->retried) &&
-		       waited_ms < call->request->policy.timeout_ms;
-	return mcp_trace_has_other_retry(call) && waited_ms < RETRY_WAIT_MS;
-}
-
-static void make_ordinary(struct mcp_call *call)
-{
-	call_trace_drop(call->retried);
-	call->retried = NULL;
-}
-
-/* Without its proof, a retry follows the ordinary rule. */
-static void review_proof(struct mcp_call *call)
-{
-	const struct request *request = call->request;
-	struct repeat_facts unproven = request->repeat.facts;
-
-	unproven.is_resumable = false;
-	call->retried->is_unproven |= call_trace_is_undecided(call->retried);
-	if (call->retried->is_unproven && request->repeat.decision.reason == REASON_RESUMED &&
-	    repeat_runs(&unproven))
-		make_ordinary(call);
-}
-
-static void send_in_turn(struct mcp_call *call)
-{
-	bool waits = must_wait(call);
-
-	loop_timer_init(&call->timeout, waits ? on_turn : on_no_input);
-	if (waits) {
-		loop_timer_start(call->session->loop, &call->timeout, RETRY_POLL_MS);
-		return;
-	}
-	if (call->retried)
-		review_proof(call);
-	mcp_transport_send(call, call, call->outgoing);
-}
-
-static void on_turn(struct loop_timer *timer)
-{
-	send_in_turn(list_entry(timer, struct mcp_call, timeout));
-}
-
 static void start(struct generation *generation, struct forward *forward)
 {
 	const struct request *request = forward->owner;
@@ -294,8 +186,6 @@ static void start(struct generation *generation, struct forward *forward)
 
 	call->sent_us = env_monotonic_us(forward->env);
 	loop_timer_init(&call->timeout, on_no_input);
-	if (call->retried && mcp_write_is_confirmed(call))
-		make_ordinary(call);
 	if (forward->marked.len)
 		call->outgoing = span_put(&call->editor, call->outgoing,
 					  SPAN_PATH("params", "arguments"), forward->body);
@@ -304,7 +194,7 @@ static void start(struct generation *generation, struct forward *forward)
 		loop_soon(call->session->loop, &forward->unstarted);
 		return;
 	}
-	send_in_turn(call);
+	mcp_transport_send(call, call, call->outgoing);
 }
 
 /* An error may come after the effect, which matters to the rules of an action. */

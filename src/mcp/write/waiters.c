@@ -50,8 +50,7 @@ void mcp_call_send_progress(struct mcp_call *call, struct str notification, stru
 void mcp_waiters_send_progress(const struct mcp_rpc *rpc, struct str notification)
 {
 	list_for_each_entry (struct mcp_call, call, &rpc->session->hub->writes, write_link) {
-		if (!mcp_call_awaits(call, rpc) || !mcp_is_given(call->progress_token) ||
-		    !mcp_has_credential_of(call, rpc))
+		if (!mcp_call_awaits(call, rpc) || !mcp_is_given(call->progress_token))
 			continue;
 		restart_wait(call);
 		mcp_call_send_progress(call, notification, call->progress_token);

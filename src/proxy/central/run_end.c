@@ -38,7 +38,7 @@ struct ending {
 	struct store_command command;
 	struct arena mem;
 	struct buf body;
-	bool is_partial, is_version_2;
+	bool is_partial;
 	struct report_item stored[REPORT_LINES_MAX];
 	size_t stored_count, described, reviewed;
 	struct store_request_row rows[STORE_REQUESTS_MAX];
@@ -94,10 +94,8 @@ static void write_report(struct ending *it)
 		   it->is_partial, sum->requests + it->is_partial, sum->writes, sum->answered,
 		   sum->replayed, sum->failed, sum->unapproved, sum->stopped);
 	json_writer_init(&json, &it->body);
-	if (it->is_version_2) {
-		json_name(&json, "version");
-		json_integer(&json, 2);
-	}
+	json_name(&json, "version");
+	json_integer(&json, 2);
 	json_name(&json, "replays");
 	remote_report_json(&json, &it->tally.report, &shown, true, REPORT_LINES_MAX);
 	json_name(&json, "attention");
@@ -117,17 +115,16 @@ static void ask(struct ending *it, struct store_command command, store_done done
 
 static void on_reviewed(struct store_command *command);
 
-/* In version 2, the store says how each open write stands by now. */
+/* The store says how each open write stands by now. */
 static void review_next(struct ending *it)
 {
 	struct store_command find = {.kind = STORE_FIND, .find.by_id = true};
 
-	if (it->is_version_2 &&
-	    run_report_next_unknown(&it->tally.report, &it->reviewed, &find.operation.id)) {
+	if (run_report_next_unknown(&it->tally.report, &it->reviewed, &find.operation.id)) {
 		ask(it, find, on_reviewed);
 		return;
 	}
-	if (it->is_version_2 && !it->is_partial)
+	if (!it->is_partial)
 		it->tally.counters.unapproved =
 			run_report_count(&it->tally.report, REPORT_UNAPPROVED);
 	write_report(it);
@@ -196,8 +193,8 @@ static void list_row(struct ending *it, const struct store_request_row *row)
 	struct report_item line = {.id = row->id};
 
 	/* The sessions know which clients got their results. */
-	if (it->is_version_2 && (run_report_find(&it->tally.report, &row->id) ||
-				 (!it->is_partial && operation_is_terminal(row->state))))
+	if ((run_report_find(&it->tally.report, &row->id) ||
+	     (!it->is_partial && operation_is_terminal(row->state))))
 		return;
 	if (row->state == STATE_UNKNOWN)
 		line.kind = REPORT_UNKNOWN;
@@ -210,7 +207,7 @@ static void list_row(struct ending *it, const struct store_request_row *row)
 		line.kind = REPORT_UNAPPROVED;
 	else if (row->outcome == OUTCOME_AWAITING_APPROVAL)
 		line.kind = REPORT_DECIDED;
-	else if (it->is_version_2 && it->is_partial && row->state == STATE_QUEUED)
+	else if (it->is_partial && row->state == STATE_QUEUED)
 		line.kind = REPORT_QUEUED; /* the review drops it unless the gateway sends it */
 	if (it->is_partial || !it->tally.has_jobs)
 		it->tally.counters.unapproved += row->state == STATE_AWAITING_APPROVAL;
@@ -260,7 +257,7 @@ static void drop_stale(struct ending *it)
 		enum report_kind *kind = &it->tally.report.items[i].kind;
 
 		if (*kind == REPORT_UNKNOWN || *kind == REPORT_IN_FLIGHT
-			    ? !it->tally.has_jobs && (it->is_partial || !it->is_version_2)
+			    ? !it->tally.has_jobs && it->is_partial
 			    : it->is_partial && !remote_report_is_final(*kind))
 			*kind = REPORT_NONE;
 	}
@@ -283,7 +280,6 @@ static void collect(struct loop_post *post)
 		go(it, &own->gate->control, respond);
 	} else {
 		it->is_partial = it->tally.connections != it->connections;
-		it->is_version_2 = settings_is_version_2(own->generation->settings);
 		drop_stale(it);
 		it->generation = own->generation;
 		generation_hold(it->generation);

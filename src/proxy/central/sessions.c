@@ -3,10 +3,7 @@
 
 #include "attach/hub.h"
 #include "gate/report/coverage.h"
-#include "gate/report/version_1/replay_report.h"
-#include "gate/version_1/call_trace.h"
-#include "gate/version_1/keyless.h"
-#include "gate/version_1/recent_writes.h"
+#include "gate/report/run_history.h"
 #include "net/connection.h"
 #include "proxy/central/central.h"
 
@@ -27,9 +24,8 @@ struct central_worker {
 	struct attach_hub records;
 	struct loop_post start;
 	struct loop_sweeper sweeper;
-	struct call_traces traces; /* stays empty */
-	struct list sessions;	   /* those that each sweep reviews */
-	struct list idle;	   /* the others, which have no connection; oldest first */
+	struct list sessions; /* those that each sweep reviews */
+	struct list idle;     /* the others, which have no connection; oldest first */
 	size_t count;
 	struct list buckets[BUCKETS];
 };
@@ -48,18 +44,15 @@ struct central_session {
 	bool is_reported; /* its run has asked for the final report, and not connected since */
 	struct run_counters counters;
 	struct run_report report;
-	struct task_history history;
+	struct run_history history;
 	struct run_coverage coverage;
-	struct recent_writes recent;
 };
 
 struct central_connection {
 	struct interception interception;
-	struct keyless_options keyless;
 	struct central_session *session;
 	struct central_slot *slot;
 	struct list link;
-	char host[HOST_TEXT_SIZE];
 };
 
 /* On its way to a worker. */
@@ -160,12 +153,8 @@ static struct central_session *session_of(const struct transfer *transfer)
 	session->identity = transfer->identity;
 	session->agent = transfer->handover.agent;
 	session->holders = 1;
-	session->history.report = &session->report;
-	session->history.sent_position = SIZE_MAX;
 	list_init(&session->link);
 	list_init(&session->connections);
-	list_init(&session->recent.sending);
-	list_init(&session->recent.presuming);
 	list_append(bucket, &session->bucket_link);
 	session->home->count++;
 	run_record_save_remote(record_of(session->home, &session->agent));
@@ -193,14 +182,12 @@ static void connection_free(struct adoption *adoption)
 static void connection_init(struct central_connection *connection, struct central_session *session,
 			    const struct transfer *transfer)
 {
-	static const struct request_patterns no_patterns;
 	const struct destination *destination = &transfer->handover.destination;
 	const struct proxy_credentials *given = &session->agent.given;
 	struct central_slot *slot = transfer->handover.slot;
 
 	connection->slot = slot;
 	connection->session = session;
-	connection->keyless.host = str_from(host_write(&destination->host, 0, connection->host));
 	connection->interception = (struct interception){
 		.adoption = {.holders = 1, .release = connection_free, .is_remote = true},
 		.destination = *destination,
@@ -216,15 +203,11 @@ static void connection_init(struct central_connection *connection, struct centra
 		.jwt = str_from(slot->expires_ms ? slot->password : ""),
 		.account = str_from(session->agent.account),
 		.has_ended = &session->has_ended,
-		.keyless = &connection->keyless,
-		.patterns = &no_patterns,
 		.counters = &session->counters,
 		.has_jobs = &session->has_jobs,
 		.report = &session->report,
 		.history = &session->history,
 		.coverage = &session->coverage,
-		.recent = &session->recent,
-		.traces = &session->home->traces,
 		.has_request = true, /* nothing counts the connections without one */
 	};
 	session->holders++;
@@ -394,8 +377,6 @@ static void start(struct loop_post *post)
 {
 	struct central_worker *home = list_entry(post, struct central_worker, start);
 
-	list_init(&home->traces.servers);
-	list_init(&home->traces.kept);
 	list_init(&home->sessions);
 	list_init(&home->idle);
 	for (size_t i = 0; i < BUCKETS; i++)

@@ -2,5 +2,4 @@ sources += files(
   'queries.c',
   'runs.c',
   'session.c',
-  'upstreams.c',
-  'version_1/lost_writes.c')
+  'upstreams.c')

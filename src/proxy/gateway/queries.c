@@ -43,16 +43,6 @@ static void describe_upstream(const struct settings *settings, size_t index, str
 	}
 }
 
-/* If the run has no API key, each request must bring its own, whose limits are not known yet. */
-static bool may_be_limited(const struct run_queries *queries, const struct settings *settings)
-{
-	if (!queries->has_key && settings_is_version_2(settings))
-		return false; /* it is the local account */
-	return queries->has_key ? queries->is_limited
-				: settings->accounts.from == SETTINGS_ACCOUNTS_KEY ||
-					  settings->accounts.from == SETTINGS_ACCOUNTS_JWT;
-}
-
 /* A connection can carry any path, so every upstream on the same server counts. */
 static struct run_answer describe(const struct run_queries *queries,
 				  const struct settings *settings,
@@ -63,7 +53,7 @@ static struct run_answer describe(const struct run_queries *queries,
 	struct run_answer answer = {.is_alias = !destination_is_url(destination, upstream),
 				    .has_proxy = upstream->proxy.len > 0};
 
-	answer.has_rules = answer.is_alias || may_be_limited(queries, settings) ||
+	answer.has_rules = answer.is_alias || (queries->has_key && queries->is_limited) ||
 			   settings->undeclared == SETTINGS_UNDECLARED_DENY;
 	answer.needs_own_route =
 		answer.is_alias ||

@@ -13,7 +13,6 @@
 #include "net/files.h"
 #include "proxy/gateway/queries.h"
 #include "proxy/gateway/upstreams.h"
-#include "proxy/gateway/version_1/lost_writes.h"
 
 #include <fcntl.h>
 #include <stdlib.h>
@@ -194,24 +193,11 @@ static struct run_upstreams *open_settings(struct proxy_runs *runs, const struct
 											 : NULL;
 }
 
-static bool has_version_1_option(const struct run_shared *shared)
-{
-	for (enum pattern_kind kind = 0; kind < PATTERN_NONE; kind++) {
-		if (shared->patterns.lists[kind][0])
-			return true;
-	}
-	return shared->observes;
-}
-
 static enum attach_status configure(struct run *run, struct run_shared *shared,
 				    struct attach_reply *reply)
 {
 	struct gate *gate = run->runs->gate;
 
-	if (!gate->overrides.is_background && settings_is_version_2(gate_settings(gate)) &&
-	    has_version_1_option(shared))
-		return attach_reply_set(reply, ATTACH_MISCONFIGURED,
-					"the running gateway " ATTACH_NEEDS_VERSION_1);
 	if (!shared->has_attached &&
 	    !runs_add_configured_hosts(run->project->hold->settings, shared))
 		return attach_reply_set(reply, ATTACH_MISCONFIGURED,
@@ -224,8 +210,7 @@ static enum attach_status configure(struct run *run, struct run_shared *shared,
 		coverage_expect_actions(&shared->coverage, run->project->hold->settings);
 	/* Beside another command, they would be that one's. An API key sees only its own writes. */
 	if (!shared->has_attached && shared->is_background && !run->queries.has_key &&
-	    run->runs->hub->session_count == 1 &&
-	    settings_is_version_2(run->project->hold->settings))
+	    run->runs->hub->session_count == 1)
 		open_writes_add_earlier(gate, &shared->report);
 	shared->upstream_egress = run->upstreams->egress;
 	shared->has_attached = true;
@@ -300,13 +285,9 @@ static void admit(void *owner, struct attach_guest *guest, struct attach_reply *
 	struct run_shared *shared = map_shared(guest->pipes[RUN_FD_SHARED]);
 	struct run *run = shared ? run_new(runs, shared, guest, reply) : NULL;
 
-	if (run && !runs->has_loaded) {
-		lost_writes_load(runs->gate, &runs->recent);
-		runs->has_loaded = true;
-	}
 	if (run && configure(run, shared, reply) == ATTACH_OK)
-		run->session = run_session_start(runs->hub, &runs->recent, shared, run->project,
-						 &guest->caller, &guest->hello);
+		run->session = run_session_start(runs->hub, shared, run->project, &guest->caller,
+						 &guest->hello);
 	if (run && run->session)
 		return;
 	if (reply->status == ATTACH_OK)
@@ -336,8 +317,6 @@ void proxy_runs_start(struct proxy_runs *runs, struct attach_listener *listener)
 	*runs = (struct proxy_runs){
 		.gate = gate, .listener = listener, .hub = &listener->hub, .sweeper.sweep = sweep};
 	list_init(&runs->list);
-	list_init(&runs->recent.sending);
-	list_init(&runs->recent.presuming);
 	loop_add_sweeper(&gate->control.loop, &runs->sweeper);
 	listener->admit_run = admit;
 	listener->run_owner = runs;

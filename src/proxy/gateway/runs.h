@@ -10,8 +10,6 @@ struct proxy_runs {
 	struct attach_listener *listener;
 	struct attach_hub *hub;
 	struct list list;
-	struct recent_writes recent; /* the first worker's */
-	bool has_loaded;	     /* its lost writes */
 	struct loop_sweeper sweeper;
 };
 

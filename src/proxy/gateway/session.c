@@ -1,12 +1,9 @@
 /* Serves a run's connections as ordinary connections of the first worker (see session.h). */
 #include "proxy/gateway/session.h"
 
-#include "gate/flow/version_1/task_scan.h"
 #include "gate/report/open_writes.h"
-#include "gate/report/version_1/replay_report.h"
+#include "gate/report/run_history.h"
 #include "gate/run_report.h"
-#include "gate/version_1/keyless.h"
-#include "proxy/gateway/version_1/lost_writes.h"
 
 #include <sodium.h>
 #include <stdlib.h>
@@ -14,21 +11,17 @@
 #include <unistd.h>
 
 enum { SESSION_MEMORY = 64 * 1024, HOSTS_SHOWN = 8, HOST_SLOTS = 4096, SAVE_EVERY_MS = 1000 };
-enum { LOOKUPS_AT_ONCE = 8, LOOKUP_MEMORY = 64 * 1024 * 1024, SCANS_MEMORY = 64 * 1024 * 1024 };
+enum { LOOKUPS_AT_ONCE = 8, LOOKUP_MEMORY = 64 * 1024 * 1024 };
 
 struct run_session {
 	struct attach_hub *hub;
 	struct run_shared *shared;
 	struct project *project;
-	struct recent_writes *recent;
 	struct arena mem;
 	struct caller caller;
 	struct run_facts facts;
-	struct task_run task_run;
-	struct task_scans scans;
-	struct task_history history;
+	struct run_history history;
 	char key[sizeof(((struct attach_hello *)NULL)->key)];
-	struct request_patterns patterns;
 	struct loop_post start, review, end;
 	int review_fd;
 	atomic_bool has_review; /* from its request until its socket is closed */
@@ -50,7 +43,6 @@ struct run_session {
 
 struct run_connection {
 	struct interception interception;
-	struct keyless_options keyless;
 	struct run_session *session;
 	struct loop_post post;
 	int fd;
@@ -67,7 +59,6 @@ struct lookup {
 
 static void session_drop(struct run_session *session);
 static void continue_review(struct run_session *session);
-static void look_up_task(struct run_session *session, struct operation_id before);
 static void continue_recount(struct run_session *session, const struct store_command *page);
 
 static void save_report(struct run_session *session)
@@ -84,41 +75,6 @@ static void save_report(struct run_session *session)
 		run_record_report(session->record, buf_str(&json), buf_str(&replays));
 	buf_fini(&replays);
 	buf_fini(&json);
-	lost_writes_save(session->hub, session->recent);
-}
-
-/* Only version 1 compares a write with the lost ones, and with those of its task. */
-static bool is_version_2(const struct run_session *session)
-{
-	const struct generation *generation = session->project->generation;
-
-	return session->is_for_wrappers ||
-	       (generation && settings_is_version_2(generation->settings));
-}
-
-/* No client will get the results of the writes that a run or its last gateway left unfinished. */
-static void remember_unfinished(struct run_session *session)
-{
-	const struct run_report *report = &session->shared->report;
-	const struct generation *generation = session->project->generation;
-	struct recent_write write = {.run = hash_to_int(session->facts.id)};
-
-	if (!generation || is_version_2(session))
-		return;
-	write.until_ms = time_add(env_wall_ms(session->hub->worker->gate->env),
-				  generation->settings->repeat_window_ms);
-	for (size_t i = 0; i < REPORT_ITEMS_MAX && i < report->used; i++) {
-		write.digest = report->items[i].route;
-		write.id = report->items[i].id;
-		if (write.digest && report->items[i].kind == REPORT_IN_FLIGHT)
-			recent_add(&session->recent->lost, &write);
-	}
-}
-
-/* A write that a probe did not find is queued, and waits for its client's retry. */
-static bool had_no_effect(const struct store_operation *operation)
-{
-	return operation->state == STATE_FAILED || record_awaits_retry(operation);
 }
 
 static enum task_age age_of(const struct store_list *list, struct str run)
@@ -147,22 +103,11 @@ static void on_found(struct store_command *command)
 	} else if (command->kind == STORE_LIST) {
 		if (command->result == 0 && !session->shared->task_age)
 			session->shared->task_age = age_of(&command->list, session->facts.id);
-		if (command->result == 0 && !is_version_2(session) &&
-		    task_history_add(&session->history, &command->list) && command->page.has_more)
-			look_up_task(session, command->page.next_before);
-		else
-			session->shared->is_reading_task = false;
-	} else if (command->result == 0 &&
-		   (is_version_2(session) || command->operation.is_version_2)) {
+		session->shared->is_reading_task = false;
+	} else if (command->result == 0) {
 		open_write_review(settings_of(session), command,
 				  env_wall_ms(session->hub->worker->gate->env),
 				  &session->shared->report);
-	} else if (command->result == 0 && command->operation.state == STATE_COMPLETED) {
-		run_report_resolve(&session->shared->report, &command->operation.id, REPORT_UNSEEN);
-	} else if (command->result == 0 && had_no_effect(&command->operation)) {
-		run_report_resolve(&session->shared->report, &command->operation.id, REPORT_NONE);
-		recent_remove(&session->recent->lost, &command->operation.id);
-		recent_remove(&session->recent->keyed, &command->operation.id);
 	}
 	arena_fini(&lookup->mem);
 	free(lookup);
@@ -197,33 +142,13 @@ static void look_up(struct run_session *session, const struct operation_id *id)
 				   .kind = STORE_FIND, .find.by_id = true, .operation.id = *id});
 }
 
-/* Other kinds of account come from the upstream credential, which a task ignores. */
-static void look_up_task(struct run_session *session, struct operation_id before)
+static void look_up_task(struct run_session *session)
 {
-	const struct generation *generation = session->project->generation;
 	struct store_command command = {.kind = STORE_LIST, .page.limit = STORE_LIST_MAX};
 
-	command.page.before = before;
 	command.list.filter_task = session->facts.task;
-	if (is_version_2(session) || (session->key[0] && generation &&
-				      generation->settings->accounts.from == SETTINGS_ACCOUNTS_KEY))
-		command.page.filter_account = session->caller.account;
+	command.page.filter_account = session->caller.account;
 	ask_store(session, &command);
-}
-
-/* A nested run continues the writes of the outer one, and holds its session for that. */
-static void open_history(struct run_session *session)
-{
-	list_for_each_entry (struct run_session, outer, &session->hub->reports, listed.link) {
-		if (outer->task_run.run == session->task_run.run &&
-		    hash_equal(&outer->task_run.task, &session->task_run.task)) {
-			outer->holders++;
-			session->history.outer = &outer->history;
-			session->shared->is_reading_task = false;
-			return;
-		}
-	}
-	look_up_task(session, (struct operation_id){0});
 }
 
 static void look_up_unknown(struct run_session *session)
@@ -307,7 +232,7 @@ static void begin_review(struct loop_post *post)
 	struct run_session *session = list_entry(post, struct run_session, review);
 
 	session->is_reviewing = true;
-	session->lookup_position = is_version_2(session) ? 0 : REPORT_ITEMS_MAX;
+	session->lookup_position = 0;
 	continue_review(session);
 }
 
@@ -336,10 +261,7 @@ static void session_free(struct run_session *session)
 {
 	tls_context_free(session->tls);
 	arena_fini(&session->mem);
-	arena_fini(&session->scans.mem);
-	sodium_memzero(&session->scans.key, HASH_SIZE);
 	sodium_memzero(session->key, sizeof(session->key));
-	free(session->history.writes);
 	free(session);
 }
 
@@ -352,8 +274,6 @@ static void session_drop(struct run_session *session)
 	save_report(session);
 	run_record_free(session->record);
 	project_leave(session->project);
-	if (session->history.outer)
-		session_drop(list_entry(session->history.outer, struct run_session, history));
 	munmap(session->shared, sizeof(*session->shared));
 	session_free(session);
 }
@@ -379,27 +299,23 @@ static void record_start(struct loop_post *post)
 {
 	struct run_session *session = list_entry(post, struct run_session, start);
 
-	remember_unfinished(session);
 	if (session->shared->is_reading_task)
-		open_history(session);
+		look_up_task(session);
 	run_report_resume(&session->shared->report);
 	if (!session->is_for_wrappers)
 		session->record = run_record_open(session->hub, &session->facts);
-	session->listed =
-		(struct hub_report){.run = session->facts.id,
-				    .report = &session->shared->report,
-				    .counters = &session->shared->counters,
-				    .is_version_2 = is_version_2(session),
-				    .history = &session->history,
-				    .scans = session->scans.report ? &session->scans : NULL};
+	session->listed = (struct hub_report){.run = session->facts.id,
+					      .report = &session->shared->report,
+					      .counters = &session->shared->counters,
+					      .history = &session->history};
 	list_append(&session->hub->reports, &session->listed.link);
 	loop_timer_init(&session->saving, save_again);
 	save_again(&session->saving);
 }
 
-struct run_session *run_session_start(struct attach_hub *hub, struct recent_writes *recent,
-				      struct run_shared *shared, struct project *project,
-				      const struct caller *caller, const struct attach_hello *hello)
+struct run_session *run_session_start(struct attach_hub *hub, struct run_shared *shared,
+				      struct project *project, const struct caller *caller,
+				      const struct attach_hello *hello)
 {
 	struct run_session *session = calloc(1, sizeof(*session));
 	struct arena *mem;
@@ -407,7 +323,7 @@ struct run_session *run_session_start(struct attach_hub *hub, struct recent_writ
 	if (!session)
 		return NULL;
 	*session = (struct run_session){
-		.hub = hub, .shared = shared, .project = project, .recent = recent, .holders = 1};
+		.hub = hub, .shared = shared, .project = project, .holders = 1};
 	session->is_for_wrappers = !shared->port;
 	shared->report.is_kept = true;
 	shared->report.connecting = 0;
@@ -415,13 +331,6 @@ struct run_session *run_session_start(struct attach_hub *hub, struct recent_writ
 	mem = &session->mem;
 	arena_init(mem, SESSION_MEMORY);
 	snprintf(session->key, sizeof(session->key), "%s", hello->key);
-	session->task_run = attach_task_run(hello, caller->account);
-	if (session->task_run.run && !sodium_is_zero(hello->task.key.bytes, HASH_SIZE))
-		session->scans = (struct task_scans){hello->task.key, .report = &shared->report};
-	arena_init(&session->scans.mem, SCANS_MEMORY);
-	session->patterns = shared->patterns;
-	memcpy(session->patterns.lists, shared->patterns_2, sizeof(shared->patterns_2));
-	request_patterns_terminate(&session->patterns);
 	session->caller.account = arena_str(mem, caller->account);
 	session->caller.agent = arena_str(mem, caller->agent.len ? caller->agent : STR(""));
 	session->facts = (struct run_facts){
@@ -437,8 +346,7 @@ struct run_session *run_session_start(struct attach_hub *hub, struct recent_writ
 		session_free(session);
 		return NULL;
 	}
-	session->history = (struct task_history){&shared->report, .sent_position = SIZE_MAX};
-	shared->is_reading_task = session->task_run.run && !shared->task_age;
+	shared->is_reading_task = hello->task.id[0] && !shared->task_age;
 	session->start.run = record_start;
 	loop_post(&hub->worker->station.loop, &session->start);
 	return session;
@@ -449,7 +357,6 @@ static void record_end(struct loop_post *post)
 	struct run_session *session = list_entry(post, struct run_session, end);
 
 	session->has_ended = true;
-	remember_unfinished(session);
 	save_report(session);
 	if (session->record) {
 		session->record->write_count = (uint32_t)session->shared->counters.writes;
@@ -474,7 +381,7 @@ static const struct run_connection *connection_of(const struct interception *int
 
 static bool *host_has_request(const struct run_connection *connection)
 {
-	uint64_t digest = (uint64_t)hash_to_int(connection->keyless.host);
+	uint64_t digest = (uint64_t)hash_to_int(str_from(connection->host));
 
 	return &connection->session->has_request[digest % HOST_SLOTS];
 }
@@ -490,14 +397,6 @@ static void on_first_request(const struct interception *interception)
 	item.kind = REPORT_UNUSED;
 	run_report_retract(interception->report, &item, UINT64_MAX);
 	atomic_fetch_sub(&interception->report->connecting, 1);
-}
-
-static void check_lost(const struct interception *interception, const struct operation_id *id)
-{
-	struct run_session *session = connection_of(interception)->session;
-
-	if (session->lookups < 2 * LOOKUPS_AT_ONCE) /* look_up_unknown() may use half of them */
-		look_up(session, id);
 }
 
 /*
@@ -542,10 +441,7 @@ struct run_connection *run_connection_new(struct run_session *session,
 	connection->session = session;
 	memcpy(connection->profile, target->profile, sizeof(connection->profile));
 	memcpy(connection->addresses, handover->addresses, sizeof(connection->addresses));
-	connection->keyless = (struct keyless_options){
-		.observes = session->shared->observes,
-		.host = str_from(host_write(&target->host, 0, connection->host)),
-	};
+	host_write(&target->host, 0, connection->host);
 	connection->interception = (struct interception){
 		.adoption = {.holders = 1, .release = connection_free},
 		.destination = {target->host, handover->is_https, str_from(connection->profile)},
@@ -558,23 +454,16 @@ struct run_connection *run_connection_new(struct run_session *session,
 		.run = session->facts.id,
 		.client = session->facts.client,
 		.task = session->facts.task,
-		.task_run = session->task_run,
-		.scans = session->scans.report ? &session->scans : NULL,
 		.key = str_from(session->key),
 		.account = session->caller.account,
 		.has_ended = &session->has_ended,
-		.keyless = &connection->keyless,
-		.patterns = &session->patterns,
 		.counters = &session->shared->counters,
 		.has_jobs = &session->shared->has_jobs,
 		.report = &session->shared->report,
 		.history = &session->history,
 		.coverage = &session->shared->coverage,
-		.recent = session->recent,
 		.server = handover->server,
-		.traces = session->hub->traces,
 		.on_first_request = on_first_request,
-		.check_lost = check_lost,
 	};
 	atomic_fetch_add(&session->shared->report.connecting, 1);
 	return connection;

@@ -7,15 +7,13 @@
 
 #include "attach/hub.h"
 #include "gate/flow/request.h"
-#include "gate/version_1/recent_writes.h"
 #include "proxy/protocol.h"
 
 struct run_session;
 
 /* Takes the mapping of `shared`, unless it returns NULL for lack of memory. */
-struct run_session *run_session_start(struct attach_hub *hub, struct recent_writes *recent,
-				      struct run_shared *shared, struct project *project,
-				      const struct caller *caller,
+struct run_session *run_session_start(struct attach_hub *hub, struct run_shared *shared,
+				      struct project *project, const struct caller *caller,
 				      const struct attach_hello *hello);
 
 struct run_connection;

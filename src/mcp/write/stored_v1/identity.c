@@ -49,9 +49,8 @@ void mcp_identify_as_version_1(struct mcp_call *call)
 	input->named.target.tool = call->tool;
 	if (call->envelope) {
 		input->named.target.server = digest_text(call, session->url);
-		if (call->envelope->named.first_url != session->url)
-			input->named.former_server =
-				digest_text(call, call->envelope->named.first_url);
+		if (call->envelope->first_url != session->url)
+			input->named.former_server = digest_text(call, call->envelope->first_url);
 		input->named.target.tenant = call->envelope->named.tenant;
 		input->named.guessed_tenant = call->envelope->named.guessed_tenant;
 		input->named.ignored_tenant = call->envelope->named.ignored_tenant;
