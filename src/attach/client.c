@@ -7,6 +7,7 @@
  */
 #include "attach/client.h"
 
+#include "attach/release_1.h"
 #include "attach/remembered.h"
 #include "attach/start_wait.h"
 #include "attach/upgrade.h"
@@ -48,6 +49,17 @@ bool attach_is_store_locked(int directory)
 	if (fd >= 0)
 		close(fd);
 	return is_locked;
+}
+
+bool attach_has_serve(const char *data)
+{
+	int directory = open(data, O_PATH | O_DIRECTORY | O_CLOEXEC);
+	bool has_serve = directory >= 0 && attach_is_store_locked(directory) &&
+			 !release_1_is_background(directory);
+
+	if (directory >= 0)
+		close(directory);
+	return has_serve;
 }
 
 static int open_log(int directory)

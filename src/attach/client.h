@@ -47,6 +47,9 @@ enum attach_status attach_connect(struct attach_client *attach);
  */
 enum attach_status attach_stop(struct attach_client *attach);
 
+/* Whether `counterfoil serve` is running on this data directory. */
+bool attach_has_serve(const char *data);
+
 /* Whether a gateway has the store in this directory open. */
 bool attach_is_store_locked(int directory);
 

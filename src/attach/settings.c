@@ -54,6 +54,9 @@ static const char *prepare_serve(struct gate *gate, const struct attach_hello *h
 
 	if (names_file(hello) && !runs_with(gate, hello->config))
 		return "was not started with this configuration file; omit --config to use its own";
+	if (attach_is_session(hello) && !gate->config_file)
+		return "has no file that could declare the server's writes; restart it with "
+		       "--config";
 	if (server.len && !settings_mcp_server(gate_settings(gate), server))
 		wants_reload = true;
 	if (wants_reload && !gate_reload_with_server(gate, server))
@@ -175,6 +178,11 @@ bool attach_settings_open(struct attach_listener *listener, struct attach_guest 
 		take_for_release_1(listener, &source, &last);
 	if (!listener->gate->overrides.is_background)
 		return open_in_serve(listener, guest, &source, reply);
+	if (attach_is_session(hello) && !source.file && !listener->gate->tap) {
+		attach_reply_set(reply, ATTACH_MISCONFIGURED,
+				 "mcp needs --config, because only a file declares writes");
+		return false;
+	}
 	if (source.is_remembered && !source.upstream) {
 		attach_default_config(listener->hub.data, &last);
 		source.upstream = last.upstream[0] ? last.upstream : NULL;

@@ -3,22 +3,19 @@
 #include "base/hash.h"
 
 #include "attach/control.h"
-#include "attach/remembered.h"
 #include "cli/command.h"
 #include "cli/local_gateway.h"
 #include "cli/mcp/server_proxy.h"
 #include "cli/serve/mcp_config.h"
 #include "cli/serve/run_gateway.h"
 #include "cli/serve/run_task.h"
-#include "cli/serve/version_options.h"
 #include "cli/view/table.h"
 #include "config/mcp.h"
-#include "config/project.h"
 #include "config/settings.h"
-#include "config/settings/values.h"
 #include "config/version.h"
 #include "mcp/install/rewrite.h"
 #include "mcp/process/launch.h"
+#include "mcp/process/refusal.h"
 #include "mcp/process/remote_header.h"
 #include "mcp/process/scope.h"
 #include "mcp/process/tool_list.h"
@@ -35,13 +32,7 @@ enum {
 	OPTION_NAME,
 	OPTION_PROFILE,
 	OPTION_HOST,
-	OPTION_ONLY,
-	OPTION_READ,
-	OPTION_REPEATABLE,
-	OPTION_IDEMPOTENT,
-	OPTION_GUARD,
 	OPTION_APPROVE,
-	OPTION_WINDOW,
 	OPTION_CONFIG,
 	OPTION_DATA,
 	OPTION_INSTALLED,
@@ -62,25 +53,8 @@ static const struct command_option options[] = {
 	 "intercept the server's requests to this host, on\n"
 	 "every port or as NAME:PORT",
 	 .is_list = true},
-	{"--only", "PATTERN",
-	 "protect these writes and only record the others,\n"
-	 "as in 'pay_invoice by invoice_id'",
-	 .is_list = true},
-	{"--read", "PATTERN", "treat tools that match this glob as reads", .is_list = true},
-	{"--repeatable", "PATTERN",
-	 "let tools that match this glob run again once a\nresult was delivered", .is_list = true},
-	{"--idempotent", "PATTERN",
-	 "always let tools that match this glob run again;\n"
-	 "only if running them twice is harmless",
-	 .is_list = true},
-	{"--guard", "PATTERN", "refuse identical calls of tools that match this glob",
-	 .is_list = true},
 	{"--approve", "PATTERN", "require approval for tools that match this glob",
 	 .is_list = true},
-	{"--repeat-window", "DURATION",
-	 "how long an identical call is refused after its\n"
-	 "result was delivered (default: mcp.repeat_window);\n"
-	 "giving it makes every write tool guarded"},
 	{"--config", "FILE", "the file that declares the writes"},
 	{"--data", "DIR",
 	 "data directory (default: that of --config,\n"
@@ -96,6 +70,26 @@ static const struct command_option options[] = {
 	{CONVERSION_MARK, "NEW=OLD", "records what a member of a remote entry was",
 	 .is_list = true},
 };
+
+#define MCP_INIT "run `counterfoil mcp init` to write one"
+
+static int refuse_option(const char *name, int count, char *const *words)
+{
+	if (!version_replacement(name))
+		return EXIT_DONE;
+	command_message("%s was removed; %s\nWithout a file for --config, " MCP_INIT ".", name,
+			version_replacement(name));
+	return EXIT_USAGE;
+}
+
+static int refuse_option_to_host(const char *name, int count, char *const *words)
+{
+	struct mcp_messages held = mcp_messages_hold();
+	int status = refuse_option(name, count, words);
+
+	mcp_messages_release(held, status == EXIT_USAGE);
+	return status;
+}
 
 /* The command line may hold secrets, so only its digest leaves this process. */
 static void name_by_digest(char *const *command, char *out)
@@ -157,15 +151,11 @@ static const char *check_mode(const struct command_call *call, bool wraps)
 static const char *read_options(const struct command_call *call, bool wraps,
 				struct attach_hello *hello)
 {
-	const char *name = call->options[OPTION_NAME], *window = call->options[OPTION_WINDOW];
+	const char *name = call->options[OPTION_NAME];
 	const char *upstream = call->options[OPTION_UPSTREAM], *data = call->options[OPTION_DATA];
 
-	if (wraps ? upstream != NULL : name || call->options[OPTION_READ])
-		return "--name and --read need --wrap, and --upstream cannot be used with it";
-	if (!wraps && (call->options[OPTION_REPEATABLE] || call->options[OPTION_GUARD]))
-		return "--repeatable and --guard need --wrap";
-	if (!wraps && call->options[OPTION_IDEMPOTENT])
-		return "--idempotent needs --wrap; for an API, list the route in edits";
+	if (wraps ? upstream != NULL : name != NULL)
+		return "--name needs --wrap, and --upstream cannot be used with it";
 	if (!wraps && call->options[OPTION_APPROVE])
 		return "--approve needs --wrap; for an API, declare an action with approval";
 	if (upstream && (!upstream[0] || strlen(upstream) >= sizeof(hello->upstream)))
@@ -175,14 +165,6 @@ static const char *read_options(const struct command_call *call, bool wraps,
 	if (name && !settings_is_server_name(str_from(name)))
 		return "--name takes up to 64 letters, digits, '_', '-' and '.', with no leading "
 		       "'.'";
-	if (window && !value_duration(str_from(window), &hello->repeat_window_ms))
-		return "--repeat-window takes a duration such as 30s or 10m";
-	if (!read_patterns(call, OPTION_READ, hello->read_patterns))
-		return "the --read patterns exceed 8 KiB";
-	if (!read_patterns(call, OPTION_REPEATABLE, hello->repeatable_patterns) ||
-	    !read_patterns(call, OPTION_GUARD, hello->guard_patterns) ||
-	    !read_patterns(call, OPTION_IDEMPOTENT, hello->idempotent_patterns))
-		return "the --repeatable, --guard or --idempotent patterns exceed 8 KiB";
 	if (!read_patterns(call, OPTION_APPROVE, hello->approve_patterns))
 		return "the --approve patterns exceed 8 KiB";
 	if (name)
@@ -197,44 +179,6 @@ static const char *read_options(const struct command_call *call, bool wraps,
 	hello->purpose = wraps ? ATTACH_WRAP : ATTACH_TOOLS;
 	snprintf(hello->upstream, sizeof(hello->upstream), "%s", upstream ? upstream : "");
 	return NULL;
-}
-
-/* As in the other options, a single word is a glob for tools. */
-static bool is_bare_glob(struct str text)
-{
-	struct str rest = str_trim(str_from_index(text, str_find(text, ' ')));
-
-	return !str_starts_with(text, STR(PATTERN_TOOL)) &&
-	       !str_starts_with(text, STR(PATTERN_OPERATION)) && !str_starts_with(text, STR("/")) &&
-	       (!rest.len || str_starts_with(rest, STR("by")));
-}
-
-/* `command` has the options of `call`. False after a message. */
-static bool read_named(const struct command *command, const struct command_call *call,
-		       bool sees_http, struct attach_hello *hello)
-{
-	for (size_t i = 0; i < call->value_count; i++) {
-		char text[MCP_PATTERNS_SIZE];
-		const char *wrong;
-		struct str given;
-
-		if (strcmp(command->options[call->values[i].option].name, "--only") != 0)
-			continue;
-		given = str_trim(str_from(call->values[i].value));
-		snprintf(text, sizeof(text), "%s%.*s",
-			 command != &command_run_agent && is_bare_glob(given) ? PATTERN_TOOL : "",
-			 STR_ARG(given));
-		wrong = named_list_add(hello->only_patterns, str_from(text));
-		if (!wrong && !sees_http && !str_starts_with(str_from(text), STR(PATTERN_TOOL)))
-			wrong = "it names the server's HTTP requests, so add --host or --profile, "
-				"or name a tool";
-		if (wrong) {
-			command_misused(call->command, "--only `%.*s`: %s",
-					STR_ARG(str_cut(given, MCP_TOOL_NAME_MAX)), wrong);
-			return false;
-		}
-	}
-	return true;
 }
 
 /* Appends mcp-remote's options to the command, which then lives as long as the process. */
@@ -282,25 +226,46 @@ static int read_call(const struct command_call *call, bool wraps, struct server_
 		wrong = read_options(call, wraps, hello);
 	if (wrong)
 		return command_misused(call->command, "%s", wrong);
-	if (call->options[OPTION_HEADER] && add_headers(call, proxy, hello) != EXIT_DONE)
-		return EXIT_USAGE;
-	if (!read_named(call->command, call, !wraps || proxy->is_wanted, hello) ||
-	    !read_named(&command_run_agent, &proxy->call, true, hello))
-		return EXIT_USAGE;
-	return version_options_check(call, proxy->config);
+	return call->options[OPTION_HEADER] ? add_headers(call, proxy, hello) : EXIT_DONE;
 }
 
 /* Otherwise the server would escape the rules that the run's file declares for it. */
-static int inherit_run_config(const struct command_call *call, const char *server,
-			      struct server_proxy *proxy)
+static void inherit_run_config(const char *server, struct server_proxy *proxy)
 {
 	const char *file = getenv(RUN_CONFIG_VARIABLE), *data = getenv("COUNTERFOIL_DATA");
 
 	if (!file || !data || proxy->config || proxy->data || !file_is_version_2(file, server))
-		return EXIT_DONE;
+		return;
 	proxy->config = file;
 	proxy->data = data;
-	return version_options_check(call, file);
+}
+
+/* Only a file declares writes. But `init` has none yet, and `serve` applies its own. */
+static int check_has_file(const struct command_call *call, const struct server_proxy *proxy,
+			  struct attach_client *attach)
+{
+	const char *data = proxy->data ? proxy->data : local_user_directory();
+	const char *run_file = getenv(RUN_CONFIG_VARIABLE);
+	bool has_rules = call->options[OPTION_UPSTREAM] || call->options[OPTION_APPROVE];
+
+	if (proxy->config || (!has_rules && getenv(ATTACH_DRILL_VARIABLE) && !run_file))
+		return EXIT_DONE;
+	if (!proxy->is_wanted && !getenv(ATTACH_DRILL_VARIABLE) && data && attach_has_serve(data)) {
+		attach->may_start = false;
+		return EXIT_DONE;
+	}
+	if (!proxy->command)
+		command_message("mcp needs --config, because only a file declares writes; start "
+				"from `counterfoil config example`");
+	else if (run_file && !proxy->data)
+		command_message("%s does not list this server; give it --name NAME and add that to "
+				"mcp_servers, or give it its own --config",
+				run_file);
+	else
+		command_message(
+			"mcp needs --config, because only a file declares writes; " MCP_INIT);
+	local_name_unused_file("");
+	return EXIT_USAGE;
 }
 
 /* The wrapper exits abruptly, so in a container it gets a run's supervisor, which then waits. */
@@ -323,45 +288,58 @@ static int fork_wrapper(struct server_proxy *proxy)
 	child_exit_like(status);
 }
 
-static int run(const struct command_call *call)
+static int join_run(struct server_proxy *proxy, struct attach_client *attach)
 {
-	static struct server_proxy proxy;
-	struct attach_client attach = {.may_start = true, .hello = {.repeat_window_ms = -1}};
-	int status = read_call(call, call->options[OPTION_WRAP] != NULL, &proxy, &attach.hello);
-	char configured[MCP_CONFIG_DATA_SIZE];
+	bool has_joined = true;
+	int status = EXIT_DONE;
 
-	if (status != EXIT_DONE)
-		return status;
-	if (!proxy.command)
+	if (!proxy->command)
 		status = run_gateway_refuse_local(
 			"`counterfoil mcp` without --wrap",
 			"call the API directly, or use that gateway's MCP endpoint");
-	else if (proxy.is_wanted)
+	else if (proxy->is_wanted)
 		status = run_gateway_refuse_local(
 			"a wrapper with --host, --profile or its own run",
 			"remove that, and list the hosts in the gateway's file");
+	if (status == EXIT_DONE && proxy->command)
+		status = server_proxy_join_run(proxy, &has_joined);
+	if (status == EXIT_DONE && has_joined)
+		status = run_task_inherit(attach);
+	inherit_run_config(attach->hello.name, proxy);
+	return status;
+}
+
+static int prepare(const struct command_call *call, struct server_proxy *proxy,
+		   struct attach_client *attach)
+{
+	static char configured[MCP_CONFIG_DATA_SIZE];
+	int status = read_call(call, call->options[OPTION_WRAP] != NULL, proxy, &attach->hello);
+
+	if (status == EXIT_DONE)
+		status = join_run(proxy, attach);
+	if (status == EXIT_DONE)
+		status = check_has_file(call, proxy, attach);
 	if (status != EXIT_DONE)
 		return status;
-	if ((!proxy.command || server_proxy_join_run(&proxy)) &&
-	    run_task_inherit(&attach) != EXIT_DONE)
-		return EXIT_NOT_SO;
-	if (inherit_run_config(call, attach.hello.name, &proxy) != EXIT_DONE)
-		return EXIT_USAGE;
-	if (call->options[OPTION_IDEMPOTENT])
-		attach_require(&attach, ATTACH_PROTOCOL_3, "--idempotent");
-	if (attach.hello.only_patterns[0])
-		attach_require(&attach, ATTACH_PROTOCOL_4, "--only");
-	mcp_wrap_prepare(&attach, proxy.command ? call->program : NULL);
-	if (call->options[OPTION_CONVERTED] && !mcp_bridge_prepare(attach.hello.name)) {
+	mcp_wrap_prepare(attach, proxy->command ? call->program : NULL);
+	if (call->options[OPTION_CONVERTED] && !mcp_bridge_prepare(attach->hello.name)) {
 		command_message("%s", fail_text(FAIL_MEMORY));
 		return EXIT_NOT_SO;
 	}
-	if (proxy.command && getenv(ATTACH_DRILL_VARIABLE))
-		mcp_launch_save(getenv(ATTACH_DRILL_VARIABLE), attach.hello.scope, proxy.command);
-	attach.data = proxy.data;
-	status = mcp_config_prepare(call->command, proxy.config, &attach, configured);
-	if (status == EXIT_DONE && !proxy.config)
-		local_name_unused_file(attach.hello.config);
+	if (proxy->command && getenv(ATTACH_DRILL_VARIABLE))
+		mcp_launch_save(getenv(ATTACH_DRILL_VARIABLE), attach->hello.scope, proxy->command);
+	attach->data = proxy->data;
+	return mcp_config_prepare(call->command, proxy->config, attach, configured);
+}
+
+static int run(const struct command_call *call)
+{
+	static struct server_proxy proxy;
+	struct attach_client attach = {.may_start = true};
+	struct mcp_messages held = mcp_messages_hold();
+	int status = prepare(call, &proxy, &attach);
+
+	mcp_messages_release(held, status == EXIT_USAGE);
 	if (status == EXIT_DONE && container_detect(&proxy.run.container, attach.data))
 		status = fork_wrapper(&proxy);
 	if (status == EXIT_DONE && proxy.is_wanted)
@@ -369,23 +347,19 @@ static int run(const struct command_call *call)
 	if (status != EXIT_DONE)
 		return status;
 	mcp_wrap(&attach, proxy.command, proxy.is_wanted ? &proxy.companion : NULL);
+	held = mcp_messages_hold();
 	command_message("%s", attach.reply.text);
+	mcp_messages_release(held, attach.reply.status == ATTACH_MISCONFIGURED);
 	return (int)attach.reply.status;
 }
 
 static const struct table_column columns[] = {
 	{"TOOL", MCP_TOOL_NAME_MAX}, {"KIND", 32}, {"REASON", 80}};
 
-static const char *const write_kinds[] = {
-	[REPEAT_GUARDED] = "guarded",	    [REPEAT_AFTER_WRITE] = "repeatable after a write",
-	[REPEAT_SETS_STATE] = "repeatable", [REPEAT_FREE] = "repeatable",
-	[REPEAT_IDEMPOTENT] = "repeatable", /* programs know this word; the reason names the hint */
-};
-
 static void add_row(const struct settings *settings, struct str name, struct mcp_kind kind,
 		    struct table *table)
 {
-	const char *label = kind.is_read ? "read" : write_kinds[kind.repeat];
+	const char *label = kind.is_read ? "read" : "guarded";
 
 	if (settings->undeclared == SETTINGS_UNDECLARED_RECORD && !kind.is_read &&
 	    !kind.is_chosen) {
@@ -452,30 +426,18 @@ static int print_kinds(const struct settings *settings, const struct attach_hell
 	return why ? EXIT_NOT_SO : EXIT_DONE;
 }
 
-/* Without --config, a wrapper gets the configuration that its gateway last used. */
 static int run_tools(const struct command_call *call)
 {
 	static struct server_proxy proxy;
-	struct attach_hello hello = {.repeat_window_ms = -1}, last = {0};
+	struct attach_hello hello = {0};
 	int status = read_call(call, true, &proxy, &hello);
-	const char *config = proxy.config, *data = proxy.data;
 	struct settings *settings = NULL;
 
 	if (status == EXIT_DONE && proxy.is_wanted)
 		status = supervision_read(&proxy.run, &proxy.call);
 	if (status != EXIT_DONE)
 		return status;
-	if (!data)
-		data = local_user_directory();
-	if (!config && data && attach_default_config(data, &last) && last.config[0])
-		config = last.config;
-	status = mcp_config_load(config, &hello, &settings);
-	if (status == EXIT_DONE &&
-	    ((!proxy.config && settings_keep_protection(settings) != 0) ||
-	     settings_name_writes(settings, named_list_text(hello.only_patterns)) != 0)) {
-		command_message("there are too many --only patterns, or not enough memory");
-		status = EXIT_USAGE;
-	}
+	status = mcp_config_load(proxy.config, &hello, &settings);
 	if (status == EXIT_DONE)
 		status = print_kinds(settings, &hello, proxy.command);
 	settings_free(settings);
@@ -485,10 +447,6 @@ static int run_tools(const struct command_call *call)
 static const struct command_section sections[] = {
 	{"Options that mcp install writes",
 	 REWRITE_MARK " " REWRITE_PROJECT " " REMOTE_HEADER_OPTION " " CONVERSION_MARK, NULL},
-	{"Version 1 options", "--only --read --repeatable --idempotent --guard --repeat-window",
-	 "A version 2 file rejects these. Without a file of its own or of its run, a\n"
-	 "wrapper follows version 1, which guesses retries from their arguments. It then\n"
-	 "uses the data directory's last version 1 file. See docs/version-1/README.md.\n"},
 	{0},
 };
 
@@ -503,6 +461,7 @@ static const struct command command_mcp_tools = {
 	.sections = sections,
 	.takes_program = true,
 	.run = run_tools,
+	.refuse_option = refuse_option,
 };
 
 static const struct command *const commands[] = {
@@ -515,9 +474,9 @@ const struct command command_mcp = {
 	.text = "Put it before a server's command in the MCP host's configuration:\n"
 		"  counterfoil mcp --config /path/counterfoil.yaml --name shop --wrap -- "
 		"./server\n\n"
-		"The version 2 file declares each write, as in `tool: shop/pay_invoice`. That\n"
-		"tool runs once per business key or idempotency key. A retry gets the stored\n"
-		"result. By default, other writes are only recorded. Reads always run.\n\n"
+		"The file declares each write, as in `tool: shop/pay_invoice`. That tool runs\n"
+		"once per business key or idempotency key. A retry gets the stored result.\n"
+		"By default, other writes are only recorded. Reads always run.\n\n"
 		"Without --wrap, it serves the gateway's own tools: one for each declared action,\n"
 		"counterfoil_request, counterfoil_status and counterfoil_cancel.\n\n"
 		"A background gateway is started if needed. The exit status is 0 after SIGTERM or\n"
@@ -528,4 +487,5 @@ const struct command command_mcp = {
 	.takes_program = true,
 	.commands = commands,
 	.run = run,
+	.refuse_option = refuse_option_to_host,
 };

@@ -1,9 +1,7 @@
 /* Prepares a wrapped server's run in the wrapper, and serves it in the supervisor. */
 #include "cli/mcp/server_proxy.h"
 
-#include "attach/remembered.h"
 #include "cli/serve/mcp_config.h"
-#include "cli/serve/version_options.h"
 #include "proxy/process/enclosing.h"
 
 #include <stdlib.h>
@@ -48,22 +46,10 @@ static int read_nested_run(struct server_proxy *proxy, const struct command_call
 	if (proxy->is_wanted)
 		return EXIT_DONE;
 	command_message(
-		"mcp and run have different --data or --config, so a retry of a failed call "
-		"is held; give these options once");
+		"mcp and run have different --data or --config, so the server's requests and its "
+		"tool calls are reported apart; give these options once");
 	*run = (struct command_call){.command = &command_run_agent, .program = call->program};
 	return EXIT_DONE;
-}
-
-/* No tool has a name such as `POST /issues`. */
-static bool is_for_run(const char *option, const char *value)
-{
-	bool is_pattern = strcmp(option, "--guard") == 0 || strcmp(option, "--read") == 0 ||
-			  strcmp(option, "--repeatable") == 0 ||
-			  strcmp(option, "--idempotent") == 0;
-
-	return is_pattern ? strchr(value, ' ') ||
-				    str_starts_with(str_from(value), STR(PATTERN_OPERATION))
-			  : strcmp(option, "--host") == 0 || strcmp(option, "--profile") == 0;
 }
 
 static int copy_options(const struct command_call *call, struct command_call *run)
@@ -74,7 +60,7 @@ static int copy_options(const struct command_call *call, struct command_call *ru
 	for (size_t i = 0; i < call->value_count && status == EXIT_DONE; i++) {
 		const char *option = call->command->options[call->values[i].option].name;
 
-		if (is_for_run(option, call->values[i].value))
+		if (strcmp(option, "--host") == 0 || strcmp(option, "--profile") == 0)
 			status = command_add_value(run, option, call->values[i].value);
 	}
 	for (size_t i = 0; i < sizeof(places) / sizeof(places[0]) && status == EXIT_DONE; i++) {
@@ -115,42 +101,24 @@ int server_proxy_read(struct server_proxy *proxy, const struct command_call *cal
 	proxy->command = run->program;
 	proxy->data = command_value(run, "--data");
 	proxy->config = command_value(run, "--config");
-	if (version_options_check(run, proxy->config) != EXIT_DONE)
-		return EXIT_USAGE;
 	run->command = call->command; /* for the usage line of an error */
 	if (proxy->is_wanted)
 		warn_if_elsewhere(proxy->command);
 	return EXIT_DONE;
 }
 
-/* The directory's last configuration may use variables that the host did not pass on. */
-static bool can_use_directory(const char *data)
+/* The run's file would apply under another account, which has other keys and no limits. */
+int server_proxy_join_run(const struct server_proxy *proxy, bool *out_has_joined)
 {
-	struct attach_hello last = {0}, loaded = {0};
-	char unused[MCP_CONFIG_DATA_SIZE];
-
-	attach_default_config(data, &last);
-	return !last.config[0] || mcp_config_read(last.config, &loaded, unused) == EXIT_DONE;
-}
-
-/* A server that started without the run's gateway must still start. */
-bool server_proxy_join_run(const struct server_proxy *proxy)
-{
-	bool has_directory = proxy->data || proxy->config || getenv("COUNTERFOIL_DATA");
-	enum enclosing_result result = enclosing_restore(proxy->command);
-	const char *data = getenv("COUNTERFOIL_DATA");
-
-	if (result == ENCLOSING_UNCHANGED || !data ||
-	    (result == ENCLOSING_RESTORED && (has_directory || can_use_directory(data))))
-		return true;
-	command_message("the host did not pass on %s, so this server's tool calls are not part of "
-			"the enclosing run; set %s in the server's entry",
-			result == ENCLOSING_LACKS_KEY ? "COUNTERFOIL_KEY"
-						      : "the variables of the run's configuration",
-			result == ENCLOSING_LACKS_KEY ? "it" : "them");
-	if (!has_directory)
-		unsetenv("COUNTERFOIL_DATA");
-	return false;
+	*out_has_joined = enclosing_restore(proxy->command) != ENCLOSING_LACKS_KEY ||
+			  !getenv("COUNTERFOIL_DATA");
+	if (*out_has_joined)
+		return EXIT_DONE;
+	command_message("the host did not pass on COUNTERFOIL_KEY, so this server%s; set it in the "
+			"server's entry",
+			proxy->config ? "'s tool calls are not part of the enclosing run"
+				      : " cannot use the enclosing run's file");
+	return proxy->config ? EXIT_DONE : EXIT_USAGE;
 }
 
 static struct supervision *run_of(struct mcp_companion *companion)
@@ -196,12 +164,8 @@ int server_proxy_attach(struct server_proxy *proxy, struct attach_client *wrappe
 		return status;
 	mcp_config_share(wrapper, attach);
 	attach->hello.command = wrapper->hello.command;
-	memcpy(attach->hello.only_patterns, wrapper->hello.only_patterns, MCP_PATTERNS_SIZE);
-	if (attach->hello.only_patterns[0])
-		attach_require(attach, ATTACH_PROTOCOL_4, "--only");
 	if (!attach->hello.task.id[0])
 		attach->hello.task = wrapper->hello.task;
-	attach->hello.task.key = wrapper->hello.task.key;
 	memcpy(wrapper->hello.own_run, proxy->run.link.shared->id, RUN_ID_SIZE);
 	wrapper->hello.task = attach->hello.task;
 	proxy->companion = (struct mcp_companion){.leave = leave,

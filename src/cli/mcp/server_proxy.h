@@ -23,10 +23,10 @@ struct server_proxy {
 int server_proxy_read(struct server_proxy *proxy, const struct command_call *call);
 
 /*
- * Takes back the variables of an enclosing run that the host did not pass on. False after a
- * message: the server cannot be part of that run.
+ * Takes back the variables of an enclosing run that the host did not pass on. Sets *out_has_joined
+ * unless it lacks that run's API key. EXIT_USAGE after a message: it also has no file of its own.
  */
-bool server_proxy_join_run(const struct server_proxy *proxy);
+int server_proxy_join_run(const struct server_proxy *proxy, bool *out_has_joined);
 
 /*
  * Attaches the run with the wrapper's prepared settings, and fills `companion`. Returns an exit

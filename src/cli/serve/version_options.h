@@ -4,9 +4,6 @@
 
 #include "cli/command.h"
 
-/* EXIT_DONE, or EXIT_USAGE after a message that names the replacement. `file` may be NULL. */
-int version_options_check(const struct command_call *call, const char *file);
-
 #define VERSION_OPTION_HELP "the file's version, which can only be 2"
 
 /* EXIT_DONE, or EXIT_USAGE after a message. */

@@ -85,10 +85,7 @@ static void write_xml(struct buf *body, const struct problem_facts *facts,
 	}
 	buf_append_str(body, str_from(format->xml_open));
 	buf_printf(body, "<Error><Code>%s</Code><Message>", problem_kind(facts->problem)->slug);
-	if (format->syntax == SYNTAX_SOAP && facts->summary)
-		write_xml_text(body, str_from(facts->summary));
-	else
-		write_xml_text(body, buf_str(&message));
+	write_xml_text(body, buf_str(&message));
 	buf_append_str(body, STR("</Message></Error>"));
 	buf_append_str(body, str_from(format->xml_close));
 	buf_fini(&message);

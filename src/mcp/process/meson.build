@@ -8,6 +8,7 @@ sources += files(
   'bridge_hook.c',
   'channel.c',
   'launch.c',
+  'refusal.c',
   'scope.c',
   'supervisor.c',
   'tool_list.c',

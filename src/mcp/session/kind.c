@@ -16,6 +16,7 @@ static bool is_literal(struct str definition, const char *hint, const char *lite
 unsigned mcp_tool_flags(struct str definition)
 {
 	return (is_literal(definition, "readOnlyHint", "true") ? 0u : TOOL_WRITES) |
+	       (is_literal(definition, "idempotentHint", "true") ? 0u : TOOL_NOT_IDEMPOTENT) |
 	       (span_opens(SPAN_AT(definition, "outputSchema"), '{') ? TOOL_HAS_OUTPUT_SCHEMA : 0u);
 }
 

@@ -10,7 +10,8 @@
 enum {
 	TOOL_WRITES = 1,
 	TOOL_HAS_OUTPUT_SCHEMA = 2,
-	TOOL_UNLISTED = 4 | TOOL_WRITES, /* there is no definition */
+	TOOL_NOT_IDEMPOTENT = 4,
+	TOOL_UNLISTED = 8 | TOOL_WRITES, /* there is no definition */
 };
 
 struct mcp_kind {
