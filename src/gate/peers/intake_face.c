@@ -200,12 +200,12 @@ void intake_begin(struct worker *worker, struct intake_request *item)
 	request->has_checked = true; /* PostgreSQL has authenticated the caller */
 	if (!problem && item->body.len > request->policy.max_body)
 		problem = PROBLEM_BODY_TOO_LARGE;
-	if (problem)
+	if (problem) {
 		request_problem(request, problem, detail);
-	else
+	} else {
 		tenant_identify(settings, policy_upstream(&request->policy), &item->http,
 				&request->input.caller);
-	if (!problem && settings_is_version_2(settings))
 		read_sender(request, item);
+	}
 	flow_begin(request);
 }

@@ -1,7 +1,6 @@
 /* Finds a write's default reference. This runs for every write, so it builds no JSON tree. */
 #include "gate/upstream/default_reference.h"
 
-#include "config/named.h"
 #include "core/redact/sign_in_name.h"
 #include "core/rules/mask.h"
 #include "core/rules/rule_facts.h"
@@ -171,9 +170,7 @@ bool default_reference_applies(const struct policy *policy)
 	const struct action *action = policy->action;
 
 	return !action ||
-	       ((policy_is_declared_write(policy) ||
-		 settings_names_action(policy->settings, action)) &&
-		!action->response.reference.len && !action->job.is_declared &&
-		!template_names_operation(action->probe.get) && !action->opens_budget.is_declared &&
-		!rule_is_secret(action, STR("/id")));
+	       (policy_is_declared_write(policy) && !action->response.reference.len &&
+		!action->job.is_declared && !template_names_operation(action->probe.get) &&
+		!action->opens_budget.is_declared && !rule_is_secret(action, STR("/id")));
 }

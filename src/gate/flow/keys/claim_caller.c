@@ -251,8 +251,7 @@ int claim_add_rules_of_credential(struct request *request, struct store_command 
 	struct hash unused;
 
 	if (!(request->rules.has_lock || request->rules.has_budget) ||
-	    !settings_is_version_2(request->policy.settings) || policy_is_inbox(&request->policy) ||
-	    former_account_read(request->account, &unused))
+	    policy_is_inbox(&request->policy) || former_account_read(request->account, &unused))
 		return 0;
 	return add_legacy_rules(request, version_1_account(request), command);
 }

@@ -9,7 +9,6 @@
 #include "base/err.h"
 #include "config/hosts.h"
 #include "config/mcp.h"
-#include "config/version.h"
 #include "gate/caller/names.h"
 #include "gate/peers/peers.h"
 #include "gate/server/stored_v1/former_accounts.h"
@@ -109,7 +108,7 @@ static int describe_file(struct load *load, const char *file)
 {
 	struct settings *settings = load->settings;
 	char path[PATH_MAX];
-	uint64_t shape = settings->version + 4u * (unsigned)settings->accounts.from;
+	uint64_t shape = 2 + 4u * (unsigned)settings->accounts.from; /* the index stores it */
 
 	load->project = hash_to_int(str_from(file && realpath(file, path) ? path : file));
 	load->flags = load->gate->overrides.is_background ? 0 : DEFINITION_SERVED;
@@ -273,7 +272,7 @@ static int make_pass(struct load *load, char *why, size_t why_size)
 		if (load->keys->actions[i].own.id)
 			use_definition(load, &load->keys->actions[i]);
 	}
-	if (!load->failure && settings_is_version_2(load->settings))
+	if (!load->failure)
 		load_survey_version_1(load);
 	load_check_definitions(load);
 	if (load->failure)
@@ -306,10 +305,10 @@ int changes_load(struct gate *gate, struct settings *settings, const char *file,
 			r = STORE_LOST;
 		for (int i = 0; r == STORE_LOST && i < PASSES_MAX; i++)
 			r = make_pass(load, why, why_size);
-		if (r == 0 && file && settings_is_version_2(settings))
+		if (r == 0 && file) {
 			load_warn_of_dropped_hosts(load, file);
-		if (r == 0 && file)
 			load_warn_of_renamed_caps(load, file);
+		}
 		is_explained = load->is_explained;
 		arena_fini(&load->mem);
 		free(load);

@@ -1,5 +1,5 @@
 /*
- * Warns when a version 2 file no longer intercepts a host that live business keys may have come
+ * Warns when a file no longer intercepts a host that live business keys may have come
  * through. A run would send their retries directly.
  *
  * A write does not store the host that its client named. So a document has a line for each host of

@@ -80,7 +80,7 @@ void load_check_definitions(struct load *load);
 void load_warn(struct load *load, enum warning_audience audience, const char *source,
 	       struct str what, const char *fix);
 
-/* dropped_hosts.c: adds to the warnings of version 2 settings. A failure loses only those. */
+/* dropped_hosts.c: adds to the warnings of the settings. A failure loses only those. */
 void load_warn_of_dropped_hosts(struct load *load, const char *file);
 
 /* renamed_caps.c: a failure loses only the warning. */

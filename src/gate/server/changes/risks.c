@@ -98,11 +98,7 @@ static void explain(struct load *load, const struct store_operation *write, enum
 	const char *cause = "has no `unique` for them any more";
 
 	load->remedy = STR("Restore the action and its `unique`");
-	if (!settings_is_version_2(load->settings)) {
-		cause = "has version 2 keys, which a version 1 file cannot find";
-		detail = STR("");
-		load->remedy = STR("Keep `version: 2`");
-	} else if (risk == RISK_PART) {
+	if (risk == RISK_PART) {
 		cause = "has lost a part of its key: ";
 		load->remedy = STR("Restore that part");
 	} else if (risk == RISK_ADDRESS) {
@@ -278,8 +274,7 @@ static void check_definition(struct load *load, struct definition_entry stored)
 		return;
 	/* Keys that it took from now on would be free under this file, and nobody accepted that. */
 	if (may_free)
-		end_entries(load, stored.id, ENDED,
-			    it.is_weakened && !own && !settings_is_version_2(load->settings));
+		end_entries(load, stored.id, ENDED, false);
 	else
 		end_entries(load, stored.id, load->now_ms + ROLLOUT_MS,
 			    load->index.count > DEFINITION_ENTRIES_MAX / 2);
