@@ -77,8 +77,7 @@ static struct marker_result insert(struct traced_request *request, struct str po
 		struct request_marker marker;
 
 		action.marker = rule_of(request->marker, pointer);
-		if (marking_plan(&action, sent, parsed, STR(""), mem, &plan) == 0 &&
-		    plan.marker.len &&
+		if (marking_plan(&action, sent, parsed, mem, &plan) == 0 && plan.marker.len &&
 		    request_marker_read(plan.marker, &request->marked_as, mem, &marker))
 			return request_marker_insert(&marker, sent, mem);
 		obstacle = plan.unmarked.at;

@@ -146,7 +146,7 @@ static bool plan_marker(struct search_runner *runner, const struct store_request
 	const struct marker_request sent = {request->target, request->headers, request->body};
 	struct recovery_record plan = {0};
 
-	if (marking_plan(runner->policy.action, &sent, body, STR(""), runner->mem, &plan) != 0)
+	if (marking_plan(runner->policy.action, &sent, body, runner->mem, &plan) != 0)
 		return false;
 	runner->operation.probe = recovery_record_write(&plan, runner->mem);
 	return !plan.unmarked.len;
