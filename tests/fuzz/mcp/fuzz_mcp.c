@@ -1,7 +1,6 @@
 /*
  * Fuzzes MCP framing and editing. Splitting the input makes no difference, spans agree with the
- * strict JSON parser, and editing a valid message leaves valid JSON. Any text is also a tool's
- * name, and none that ends in a payment verb is repeatable unless it reads.
+ * strict JSON parser, and editing a valid message leaves valid JSON.
  */
 #include "base/err.h"
 #include "base/hash.h"
@@ -16,7 +15,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);
 
 static void check_line(struct editor *editor, struct str line)
 {
-	const char *const *path = SPAN_PATH("params", "arguments", MCP_ARGUMENT_RETRY);
+	const char *const *path = SPAN_PATH("params", "arguments", "added");
 	struct str added = span_put(editor, line, path, STR("1"));
 	struct str removed = span_put(editor, line, path, STR(""));
 	struct str pushed = span_push(editor, SPAN_AT(line, "result", "content"), STR("1"));
@@ -25,9 +24,8 @@ static void check_line(struct editor *editor, struct str line)
 	const char *why;
 
 	require(mcp_quote(editor, line).len < 2 * MCP_QUOTE_MAX);
-	mcp_similar_digest(editor, line, line);
-	mcp_without_keys(editor, line);
-	mcp_similar_digest(editor, SPAN_AT(line, "params", "arguments"), SPAN_AT(line, "schema"));
+	mcp_similar_digest(editor, line);
+	mcp_similar_digest(editor, SPAN_AT(line, "params", "arguments"));
 	if (mcp_message_read(editor, line, &message, &why) != 0) {
 		require(span_parse(editor, mcp_error(editor, RPC_PARSE_ERROR, why)));
 		return;

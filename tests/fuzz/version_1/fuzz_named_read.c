@@ -3,7 +3,6 @@
 #include "core/version_1/creation.h"
 #include "core/version_1/named_read.h"
 #include "core/version_1/sign_in.h"
-#include "mcp/session/kind.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);
 
@@ -39,19 +38,6 @@ static void check_task(struct str input)
 	arena_fini(&mem);
 }
 
-static void check_tool_name(struct str name)
-{
-	enum mcp_name_meaning meaning;
-	struct arena mem;
-
-	arena_init(&mem, MEM_MAX);
-	meaning = mcp_name_meaning(arena_printf(&mem, "%.*s_pay", STR_ARG(name)));
-	require(mcp_name_meaning(name) <= NAME_REPLACES_STATE);
-	require(meaning == NAME_UNCLEAR || meaning == NAME_PAYS || meaning == NAME_CREATES ||
-		meaning == NAME_READS || meaning == NAME_LOOKS_UP);
-	arena_fini(&mem);
-}
-
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 {
 	struct str input = str_of((const char *)bytes, size);
@@ -64,6 +50,5 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 	check_body(BODY_FORM, input);
 	check_body(BODY_JSON, input);
 	check_task(input);
-	check_tool_name(input);
 	return 0;
 }

@@ -8,13 +8,6 @@
 #include <cmocka.h>
 
 /* The vectors are JSON with ' in place of ". */
-static const char schema[] =
-	"{'properties':{'priority':{'default':3.0},'upsert':{'default':false},"
-	"'namespace':{'default':'caf\\u00e9'},'labels':{'default':['a','b']},"
-	"'options':{'anyOf':[{'$ref':'#/$defs/Options'},{'type':'null'}]},"
-	"'rows':{'items':{'$ref':'#/$defs/Options'}},'loop':{'$ref':'#/properties/loop'}},"
-	"'$defs':{'Options':{'properties':{'draft':{'default':true}}}}}";
-
 static const struct {
 	const char *first, *second;
 	bool is_similar;
@@ -23,9 +16,7 @@ static const struct {
 	{"{'title':'Bug'}", "{'title':' \\tBug \\r\\n'}", true},
 	{"{'to':['x','y']}", "{'to':['y\\n','x']}", true},
 	{"{'ids':[1,2,3]}", "{'ids':[3,1,2]}", true},
-	{"{}", "{'priority':3,'upsert':false,'namespace':'caf\xc3\xa9','labels':['b','a']}", true},
-	{"{}", "{'options':{'draft':true}}", true},
-	{"{'rows':[{'n':1}]}", "{'rows':[{'n':1,'draft':true}]}", true},
+	{"{'priority':3}", "{'priority':3.0}", true},
 
 	{"{'title':'a b'}", "{'title':'a  b'}", false},
 	{"{'path':'C:'}", "{'path':'C:\\\\n'}", false},
@@ -35,18 +26,14 @@ static const struct {
 	{"{'ids':[1,1,2]}", "{'ids':[1,2,2]}", false},
 	{"{'args':['a','b']}", "{'args':['b','a']}", false},
 	{"{'steps':[{'a':1},{'b':1}]}", "{'steps':[{'b':1},{'a':1}]}", false},
-	{"{}", "{'priority':30}", false},
-	{"{}", "{'priority':'3'}", false},
-	{"{}", "{'upsert':true}", false},
-	{"{}", "{'draft':true}", false},
-	{"{}", "{'loop':{'draft':true}}", false},
+	{"{}", "{'upsert':false}", false},
 };
 
 static struct str json_of(struct editor *editor, const char *text)
 {
 	struct buf out;
 
-	buf_init(&out, MCP_SIMILAR_SCHEMA_MAX);
+	buf_init(&out, 1024);
 	for (; *text; text++)
 		buf_append_str(&out, *text == '\'' ? STR("\"") : str_of(text, 1));
 	return editor_take(editor, &out);
@@ -58,7 +45,7 @@ static uint64_t digest(const char *arguments)
 	uint64_t result;
 
 	editor_init(&editor);
-	result = mcp_similar_digest(&editor, json_of(&editor, arguments), json_of(&editor, schema));
+	result = mcp_similar_digest(&editor, json_of(&editor, arguments));
 	editor_fini(&editor);
 	return result;
 }
@@ -72,19 +59,10 @@ static void test_vectors(void **state)
 	}
 }
 
-static void test_plain_arguments_keep_their_stored_digest(void **state)
-{
-	assert_int_equal(
-		digest("{'title':'Bug','to':['x'],'rows':[{'n':1},{'n':2}]}"),
-		mcp_similar_digest_released(
-			STR("{\"title\":\"Bug\",\"to\":[\"x\"],\"rows\":[{\"n\":1},{\"n\":2}]}")));
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_vectors),
-		cmocka_unit_test(test_plain_arguments_keep_their_stored_digest),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
