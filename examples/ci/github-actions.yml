@@ -1,7 +1,7 @@
 # Fault-injection tests in GitHub Actions: copy to .github/workflows/drill.yml.
 #
 # Put your scenarios in scenarios/ (see docs/guide/drill.md).
-# To drill a program with its version 2 file instead, use:
+# To drill a program with its file instead, use:
 #   counterfoil drill --strict --config counterfoil.yaml --reset ./reset.sh --report table --report junit=drill.xml --report html=drill.html -- ./agent
 name: drill
 on: [push, pull_request]

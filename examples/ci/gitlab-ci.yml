@@ -1,7 +1,7 @@
 # Fault-injection tests in GitLab CI: add this job to .gitlab-ci.yml.
 #
 # Put your scenarios in scenarios/ (see docs/guide/drill.md).
-# To drill a program with its version 2 file instead, use:
+# To drill a program with its file instead, use:
 #   counterfoil drill --strict --config counterfoil.yaml --reset ./reset.sh --report table --report junit=drill.xml --report html=drill.html -- ./agent
 drill:
   image: debian:12

@@ -102,7 +102,7 @@ bool local_has_no_store(const char *data)
 	return is_absent(data, "counterfoil.db");
 }
 
-/* The data directory of a version 2 LOCAL_FILE, if it exists. The service's needs its own file. */
+/* The data directory of LOCAL_FILE, if it exists. The service's needs its own file. */
 static const char *project_directory(void)
 {
 	static char path[PATH_MAX];

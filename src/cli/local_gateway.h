@@ -17,7 +17,7 @@ const char *local_user_directory(void);
 
 /*
  * The data directory of a command that was given none: the named one, or else the first in use of
- * LOCAL_DIRECTORY, a version 2 LOCAL_FILE's, the packaged service's and the per-user one,
+ * LOCAL_DIRECTORY, LOCAL_FILE's, the packaged service's and the per-user one,
  * which is named on stderr, except in a terminal beside its file. NULL if none is. *out_config is
  * the packaged service's configuration if it applies, or NULL.
  *

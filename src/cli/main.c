@@ -67,7 +67,7 @@ static const struct command root = {
 	.name = "",
 	.summary = "An idempotency gateway that makes HTTP writes and MCP tool calls safe to retry",
 	.usage = "COMMAND [OPTIONS]",
-	.text = "A version 2 file declares the writes that must not repeat. Each is sent once per\n"
+	.text = "A file declares the writes that must not repeat. Each is sent once per\n"
 		"business key, such as an invoice ID, or once per Idempotency-Key header.\n\n"
 		"Examples:\n"
 		"  counterfoil demo\n"

@@ -1,4 +1,4 @@
-/* What a version 2 file can choose for a write whose outcome is unknown. Pure. */
+/* What a file can choose for a write whose outcome is unknown. Pure. */
 #ifndef DRILL_CHOICES_H
 #define DRILL_CHOICES_H
 

@@ -24,7 +24,6 @@ static int ask_count(struct admin_client *client, const char *filter, long long 
 	return r;
 }
 
-/* An older gateway ignores needs_operator, and all its unknown operations need one. */
 static int write_unknown(struct admin_client *client, struct buf *text, struct json_writer *json)
 {
 	long long all = 0, blocking = 0, finishing, unblocked;
@@ -60,7 +59,6 @@ static int write_unknown(struct admin_client *client, struct buf *text, struct j
 	return EXIT_DONE;
 }
 
-/* Release 0.7.0 rejects these filters, and 0.8.0 the last two. */
 static int write_stalled(struct admin_client *client, struct buf *text, struct json_writer *json)
 {
 	static const char *const filters[] = {
@@ -69,14 +67,12 @@ static int write_stalled(struct admin_client *client, struct buf *text, struct j
 	long long total = 0;
 	int r = EXIT_DONE;
 
-	client->quiet_status = 400;
 	for (size_t i = 0; r == EXIT_DONE && i < sizeof(filters) / sizeof(filters[0]); i++) {
 		long long count = 0;
 
 		r = ask_count(client, filters[i], &count);
 		total += count;
 	}
-	client->quiet_status = 0;
 	if (total) {
 		op_append_fact(
 			text, "Stalled",
@@ -84,7 +80,7 @@ static int write_stalled(struct admin_client *client, struct buf *text, struct j
 		json_name(json, "stalled");
 		json_integer(json, total);
 	}
-	return client->status == 400 ? EXIT_DONE : r;
+	return r;
 }
 
 static void count_unsent(const struct json_value *operation, void *count)
@@ -104,17 +100,14 @@ static void write_unsent(long long count, struct arena *mem, struct buf *text,
 	json_integer(json, count);
 }
 
-/* An older gateway has no such endpoint. That is no error, and leaves client->json NULL. */
-static int ask_if_known(struct admin_client *client, struct str target)
+/* A failure leaves client->json NULL. */
+static int ask_list(struct admin_client *client, struct str target)
 {
-	int r;
+	int r = admin_ask(client, "GET", target, STR(""));
 
-	client->quiet_status = 404;
-	r = admin_ask(client, "GET", target, STR(""));
-	client->quiet_status = 0;
 	if (r != EXIT_DONE)
 		client->json = NULL;
-	return client->status == 404 ? EXIT_DONE : r;
+	return r;
 }
 
 static void write_pause(const struct json_value *pause, struct arena *mem, struct buf *text)
@@ -145,7 +138,6 @@ static void write_full_cap(const struct json_value *cap, struct arena *mem, stru
 				    STR_ARG(limit), STR_ARG(unit), STR_ARG(per), STR_ARG(until)));
 }
 
-/* An older gateway may not say which caps are full. */
 static int write_full_caps(struct admin_client *client, struct buf *text, struct json_writer *json)
 {
 	struct arena *mem = &client->mem;
@@ -156,8 +148,8 @@ static int write_full_caps(struct admin_client *client, struct buf *text, struct
 	for (int page = 0; r == EXIT_DONE && page < CAP_PAGES_MAX && (!page || next.len); page++) {
 		const struct json_value *caps;
 
-		r = ask_if_known(client, arena_printf(mem, "/api/caps%s%.*s",
-						      page ? "?cursor=" : "", STR_ARG(next)));
+		r = ask_list(client, arena_printf(mem, "/api/caps%s%.*s", page ? "?cursor=" : "",
+						  STR_ARG(next)));
 		caps = op_member(client->json, "caps");
 		for (size_t i = 0; i < op_count(caps); i++) {
 			const struct json_value *cap = caps->array.items[i];
@@ -216,7 +208,7 @@ static void write_shared_result(const struct json_value *shared, struct arena *m
 
 static int write_warnings(struct admin_client *client, struct buf *text, struct json_writer *json)
 {
-	int r = ask_if_known(client, STR("/api/warnings"));
+	int r = ask_list(client, STR("/api/warnings"));
 
 	status_write_list(client, "refused_reloads", write_refused_reload, text, json);
 	status_write_list(client, "shared_results", write_shared_result, text, json);
@@ -236,7 +228,7 @@ static int write_report(struct admin_client *client, struct str problem, struct 
 		op_append_fact(text, "Problem", problem);
 		json_pair(json, "problem", problem);
 	}
-	r = ask_if_known(client, STR("/api/pauses"));
+	r = ask_list(client, STR("/api/pauses"));
 	status_write_list(client, "paused", write_pause, text, json);
 	if (r == EXIT_DONE)
 		r = write_unknown(client, text, json);
@@ -303,7 +295,7 @@ const struct command command_status = {
 	.text = "Without --data or --config, commands use the directory in COUNTERFOIL_DATA.\n"
 		"Without that, they take the first of these that is in use, and name it on\n"
 		"standard error, except in a terminal beside its file:\n\n"
-		"  1. ./counterfoil-data, or the `data` of a version 2 ./counterfoil.yaml\n"
+		"  1. ./counterfoil-data, or the `data` of ./counterfoil.yaml\n"
 		"  2. the system service's, from /etc/counterfoil/gate.yaml\n"
 		"  3. ~/.local/state/counterfoil/gate, which mcp and run use\n\n"
 		"If both in 1 exist, commands warn, and take the file's if only its gateway runs.\n"

@@ -17,7 +17,7 @@ enum { MEBIBYTE = 1024 * 1024 };
 #define HEAD                                                                                       \
 	"# The writes that must not repeat. Test them with: counterfoil drill --config FILE -- "   \
 	"COMMAND\n"
-#define VERSION_2                                                                                  \
+#define HEADING                                                                                    \
 	"version: 2\n"                                                                             \
 	"# The records outlive this directory. Give a copy for another project its own name "      \
 	"here.\n"                                                                                  \
@@ -343,7 +343,7 @@ static void write_tokens(const struct draft *draft)
 
 void init_file_write_head(struct str data, struct buf *out)
 {
-	buf_printf(out, VERSION_2 RECORD, data.at);
+	buf_printf(out, HEADING RECORD, data.at);
 }
 
 bool init_file_write(struct init_writes *all, struct arena *mem, struct buf *out)

@@ -28,8 +28,8 @@ struct searched_writes {
 	const struct traced_request *const *requests; /* the action's accepted ones, in order */
 	size_t count;
 	struct str action;
-	const char *file_name; /* it need not exist yet */
-	struct str file;       /* a valid version 2 file that ends with the lines of that action */
+	const char *file_name;		/* it need not exist yet */
+	struct str file;		/* a valid file that ends with the lines of that action */
 	const struct init_write *write; /* gets the caveats */
 	bool may_ask;			/* for another search, so a failure is explained at once */
 };

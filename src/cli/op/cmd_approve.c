@@ -332,7 +332,7 @@ const struct command command_deny = {
 	.summary = "denies an operation that is awaiting approval",
 	.usage = "OP --why TEXT [--fingerprint F] [--json]",
 	.text = "A single denial is final: the request is never sent, and retries report the\n"
-		"denial. To ask again, use a new idempotency key. If a version 2 file gives the\n"
+		"denial. To ask again, use a new idempotency key. If the file gives the\n"
 		"write a business key, use op repeat --free-key instead.\n"
 		"Exit status: 0 denial recorded, 1 not recorded, 2 usage error.\n",
 	.options = deny_options,

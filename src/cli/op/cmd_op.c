@@ -230,16 +230,6 @@ static int ask_until_found(struct admin_client *client, const char *const *names
 	return r;
 }
 
-/* An older release ignores such a filter, and lacks the member of that name. */
-static int check_filter(const struct json_value *operations, const char *name)
-{
-	if (!op_count(operations) || op_any_has(operations, name))
-		return EXIT_DONE;
-	command_message("the running gateway is too old for --%s; restart it with this release",
-			name);
-	return EXIT_USAGE;
-}
-
 static int run_list(const struct command_call *call)
 {
 	static const char *const names[LIST_FILTERS] = {
@@ -264,9 +254,6 @@ static int run_list(const struct command_call *call)
 	r = admin_client_open(&client, call);
 	if (r == EXIT_DONE)
 		r = ask_until_found(&client, names, values);
-	for (int i = LIST_HELD; r == EXIT_DONE && i < LIST_FILTERS; i++)
-		if (values[i])
-			r = check_filter(op_member(client.json, "operations"), names[i]);
 	if (r == EXIT_DONE && admin_wants_json(call))
 		admin_print_json(&client);
 	else if (r == EXIT_DONE)
@@ -418,7 +405,7 @@ static const struct command command_cancel = {
 		"If the gateway is finishing an unknown write, this stops it from sending that\n"
 		"write. The outcome stays unknown, and an attempt in flight may still succeed. It\n"
 		"does the same for any other write that it would resend, but then exits with 1.\n\n"
-		"With a version 2 business key, a retry that is waiting gets 403, and a later one\n"
+		"With a business key, a retry that is waiting gets 403, and a later one\n"
 		"is a new write. --no-retry blocks those too, until op repeat --free-key.\n",
 	.options = cancel_options,
 	.option_count = sizeof(cancel_options) / sizeof(cancel_options[0]),
@@ -446,7 +433,7 @@ static const struct command command_send = {
 	.name = "op send",
 	.summary = "sends a background write that has left its queue",
 	.usage = "OP --why TEXT [--json]",
-	.text = "A version 2 write leaves its queue after a 401, or if a probe proves it absent\n"
+	.text = "A write leaves its queue after a 401, or if a probe proves it absent\n"
 		"after op release or after the gateway has stopped sending it. This queues the\n"
 		"stored request again, with its approval and credential. Only its client's retry\n"
 		"can bring a new credential.\n\n"

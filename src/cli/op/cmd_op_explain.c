@@ -222,14 +222,13 @@ static int find_in_responses(struct inquiry *inquiry, struct str query)
 	do {
 		const struct json_value *page, *ids;
 
-		r = fetch(inquiry, page_target(inquiry, "responses", "search", query, cursor), 404,
+		r = fetch(inquiry, page_target(inquiry, "responses", "search", query, cursor), 403,
 			  &page);
 		if (!page) {
-			if (r != EXIT_DONE && inquiry->client.status != 403)
+			if (r != EXIT_DONE)
 				return r;
 			command_message(
-				"stored responses were not searched: that needs the operator "
-				"role and a gateway of release 0.5.0 or later");
+				"stored responses were not searched: that needs the operator role");
 			return reads_all ? EXIT_NOT_SO : EXIT_DONE;
 		}
 		ids = op_member(page, "matches");

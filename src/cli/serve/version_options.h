@@ -1,4 +1,4 @@
-/* Reads --version, and keeps the options of version 1 away from a version 2 file. */
+/* Checks the option --version of the commands that print a file. */
 #ifndef CLI_SERVE_VERSION_OPTIONS_H
 #define CLI_SERVE_VERSION_OPTIONS_H
 

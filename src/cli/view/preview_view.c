@@ -94,19 +94,10 @@ void preview_view_held(const struct json_value *operation, struct str options, s
 			"\nThis write took effect, but has no stored response. For a retry, run "
 			"`counterfoil op resolve %.*s --happened --response FILE --why TEXT%.*s`\n",
 			STR_ARG(id), STR_ARG(options));
-	if (str_compare(op_member_text(allowed, "at", mem), held_at) < 0)
-		buf_printf(out,
-			   "\nTo compare the held request with this operation's result, add "
-			   "--response.\n"
-			   "If it is a new write, an operator can allow it once with "
-			   "`counterfoil op repeat %.*s%.*s`\n",
-			   STR_ARG(id), STR_ARG(options));
-	else if (str_equal(op_member_text(allowed, "used", mem), STR("true")))
+	if (str_equal(op_member_text(allowed, "used", mem), STR("true")))
 		buf_printf(
 			out,
 			"\nThe held write was allowed, and a request has used the permission.\n");
-	else
-		buf_printf(out, "\nThe held write is allowed once. Send it again.\n");
 }
 
 void preview_view_response(const struct json_value *response, struct arena *mem, struct buf *out)

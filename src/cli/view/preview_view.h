@@ -7,7 +7,7 @@
 /* The operation's `request_preview` as a section of its page; nothing if it has none. */
 void preview_view_request(const struct json_value *operation, struct arena *mem, struct buf *out);
 
-/* The requests that the operation held, and how to allow one; nothing if it held none. */
+/* The requests that the operation held; nothing if it held none. */
 void preview_view_held(const struct json_value *operation, struct str options, struct arena *mem,
 		       struct buf *out);
 

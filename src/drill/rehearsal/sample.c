@@ -42,7 +42,7 @@ static struct str marker_of(const struct making *making, unsigned number)
 	return arena_printf(making->mem, "drill%.*s%05u", STR_ARG(making->wish->run), number);
 }
 
-/* A version 2 key may need a task, headers, and fields that are not declared. */
+/* A business key may need a task, headers, and fields that are not declared. */
 static void add_key_parts(const struct making *making, struct sample *sample)
 {
 	const struct rule_unique *unique = &making->action->unique;

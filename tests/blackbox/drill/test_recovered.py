@@ -129,7 +129,7 @@ def test_per_task_needs_no_option(user):
 def test_script_is_not_read_as_a_scenario(user):
     (user.home / 'agent.sh').write_text(PAYS)
     ran = user.run('drill', '--', 'sh', 'agent.sh')
-    assert ran.returncode == 2 and '--host NAME' in ran.stderr and 'agent.sh:' not in ran.stderr
+    assert ran.returncode == 2 and 'needs --config' in ran.stderr and 'agent.sh:' not in ran.stderr
 
 
 @pytest.mark.parametrize('body, results', [('{result}', ['once'] * 2), ({'id': '{result/id}'}, ['once', 'wrong'])])
