@@ -178,15 +178,12 @@ test-postgres: build-tests ## store, multi-gateway and black-box tests on Postgr
 	COUNTERFOIL_STORE=postgresql $(BLACKBOX) $(QUICK) $(call sampled,--cases=1 --one-in=4) \
 		$(POSTGRES_TESTS:%=tests/blackbox/%)
 
-# Every sample tests version 2 of the configuration file, and every fourth also version 1.
-VERSIONS ?= $(sort 2 $(call one_in,4,2 2 2 1))
-test-failover: build ## short fault test on Patroni and etcd; takes SEED, KEYS, FAILOVERS, VERSIONS
+test-failover: build ## short fault test on Patroni and etcd; takes SEED, KEYS, FAILOVERS
 	@tools/setup failover
 	COUNTERFOIL_BINARY=$(BUILD)/counterfoil $(PYTEST) tests/failover --capture=no --tb=short \
-		$(SEED:%=--seed=%) $(KEYS:%=--keys=%) $(FAILOVERS:%=--failovers=%) \
-		$(VERSIONS:%=--file-version=%)
+		$(SEED:%=--seed=%) $(KEYS:%=--keys=%) $(FAILOVERS:%=--failovers=%)
 
-test-failover-full: ## the fault test with 100,000 keys and 20 failovers for each of VERSIONS
+test-failover-full: ## the fault test with 100,000 keys and 20 failovers
 	@$(MAKE) --no-print-directory test-failover KEYS=100000 FAILOVERS=20
 
 test-packages: deb ## install, use and remove the Debian, Python and npm packages; needs micromamba
@@ -516,7 +513,7 @@ test-static: build static ## black-box, PostgreSQL and console tests of the stat
 
 docs: build ## regenerate the reference pages, counterfoil(1) and examples/gate.yaml
 	tools/docs $(BUILD)/counterfoil docs
-	$(BUILD)/counterfoil config example --version 1 >examples/gate.yaml
+	$(BUILD)/counterfoil config example >examples/gate.yaml
 
 format: ## format every C file
 	@tools/setup format

@@ -2,8 +2,6 @@ import resource
 
 import pytest
 
-VERSIONS = 1, 2
-
 
 @pytest.fixture(scope='session', autouse=True)
 def many_connections():
@@ -15,10 +13,3 @@ def pytest_addoption(parser):
     parser.addoption('--seed', type=int, default=1, help='selects the requests and the order of faults')
     parser.addoption('--keys', type=int, default=2000, help='minimum number of idempotency keys')
     parser.addoption('--failovers', type=int, default=2, help='number of database failovers')
-    parser.addoption('--file-version', type=int, choices=VERSIONS, action='append',
-                     help='version of the configuration file; by default each in turn')
-
-
-def pytest_generate_tests(metafunc):
-    if 'version' in metafunc.fixturenames:
-        metafunc.parametrize('version', metafunc.config.option.file_version or VERSIONS, ids='version-{}'.format)

@@ -14,7 +14,7 @@ from harness.gate import Gate
 from harness.ports import reserve
 from harness.postgres import write_key
 from relay import CUTS, Relay
-from workload import FILES, Clients, Upstream, polls, until
+from workload import FILE, Clients, Upstream, polls, until
 
 
 def reports_lost_commits(gateway):
@@ -22,11 +22,11 @@ def reports_lost_commits(gateway):
 
 
 class Experiment:
-    def __init__(self, database, directory, seed, version):
+    def __init__(self, database, directory, seed):
         self.database, self.directory, self.rng = database, directory, random.Random(seed)
         self.upstream, self.relay = Upstream(), Relay()
-        self.clients = Clients(seed, [reserve() for _ in range(3)], version)
-        self.interrupted = itertools.cycle(['hold'] if version == 1 else ['hold', 'hold_order'])
+        self.clients = Clients(seed, [reserve() for _ in range(3)])
+        self.interrupted = itertools.cycle(['hold', 'hold_order'])
         self.gateways, self.counts, self.began = [], collections.Counter(), time.monotonic()
 
     @contextlib.asynccontextmanager
@@ -41,9 +41,9 @@ class Experiment:
             'master_key': {'file': write_key(self.directory / 'master.key')},
             'upstreams': {'default': {'url': f'http://127.0.0.1:{server.sockets[0].getsockname()[1]}'}},
             'threads': 1, 'log': {'requests': False}, 'audit': {'checkpoint_interval': '1s'},
-            **FILES[self.clients.version]}
-        if self.clients.version == 2:  # most credits fail at first, which would keep their route paused
-            settings['upstreams']['failing'] = settings['upstreams']['default'] | {'pause': False}
+            **FILE}
+        # Most credits fail at first, which would keep their route paused.
+        settings['upstreams']['failing'] = settings['upstreams']['default'] | {'pause': False}
         try:
             for i, port in enumerate(self.clients.ports):
                 directory = self.directory / f'gateway{i}'

@@ -32,7 +32,7 @@ class Reply:
 
     @property
     def is_pending(self):
-        """Version 2 reports the state of a business key's write with 503, which is not an outage."""
+        """A gateway reports the state of a business key's write with 503, which is not an outage."""
         return self.status == 503 and self.body in (b'operation-queued', b'operation-running', b'outcome-unknown')
 
 

@@ -25,9 +25,9 @@ def database(tmp_path_factory):
 
 
 @pytest.fixture
-def experiment(database, tmp_path, pytestconfig, version):
-    print(f'\nversion {version}, seed {pytestconfig.option.seed}, logs in {tmp_path.parent}')
-    return Experiment(database, tmp_path, pytestconfig.option.seed, version)
+def experiment(database, tmp_path, pytestconfig):
+    print(f'\nseed {pytestconfig.option.seed}, logs in {tmp_path.parent}')
+    return Experiment(database, tmp_path, pytestconfig.option.seed)
 
 
 def report(experiment):

@@ -26,7 +26,6 @@ ACTIONS = {name: {'route': f'POST /{name}', 'fields': {'key': TEXT, **fields}, *
     ('payment', {'amount': MONEY}, {'opens_budget': {'id': 'response/id', 'amount': 'amount'}}),
     ('refund', {'payment': TEXT, 'amount': MONEY}, {'budget': {'of': 'payment', 'amount': 'amount'}}),
 ]}
-MIX = {'plain': 91, 'outbox': 1, 'invoice': 3, 'lock': 2, 'queue': 1, 'refund': 2}
 
 # Each attempt of these has a new idempotency key or none, so only the business key stops a duplicate.
 BY_KEY = {'unique': {'by': ['key']}}
@@ -43,16 +42,14 @@ BUSINESS_ACTIONS = {
                'probe': {'get': '/credit/{key}', 'found': {'status': 200, 'as': 201}, 'absent': {'status': 404},
                          'settle': '3s', 'every': '500ms'}},
 }
-FILES = {
-    1: {'actions': ACTIONS},
-    2: {'version': 2, 'undeclared': 'deny', 'accounts': {'from': 'credential'},
+FILE = {'version': 2, 'undeclared': 'deny', 'accounts': {'from': 'credential'},
         'tokens': {'max_wait': '3s'},  # a blocked write must be answered before its client gives up
-        'actions': ACTIONS | BUSINESS_ACTIONS | {name: {'route': f'POST /{name}'} for name in ('plain', 'hold')}},
-}
-MIXES = {1: MIX, 2: MIX | {'plain': 44, 'order': 40, 'receipt': 3, 'credit': 4}}
+        'actions': ACTIONS | BUSINESS_ACTIONS | {name: {'route': f'POST /{name}'} for name in ('plain', 'hold')}}
+MIX = {'plain': 44, 'outbox': 1, 'invoice': 3, 'lock': 2, 'queue': 1, 'refund': 2, 'order': 40, 'receipt': 3,
+       'credit': 4}
 # By attempt: whether the upstream executes a credit before it answers 500. Later attempts succeed.
 CREDIT_FAULTS = [[], [True], [False], [False, False], [False, True]]
-REFUSALS = {1: {'lock-held', 'budget-exceeded'}, 2: {'lock-held', 'budget-exceeded', 'request-differs'}}
+REFUSALS = {'lock-held', 'budget-exceeded', 'request-differs'}
 
 
 async def polls(what):
@@ -119,8 +116,8 @@ class Upstream:
 
 
 class Clients:
-    def __init__(self, seed, ports, version):
-        self.seed, self.ports, self.version, self.mix = seed, ports, version, MIXES[version]
+    def __init__(self, seed, ports):
+        self.seed, self.ports = seed, ports
         self.writes, self.idle = [], collections.defaultdict(list)
         self.generated = 0
         self.quota = 0  # clients slow down once they have generated this many keys
@@ -135,7 +132,7 @@ class Clients:
         key = f'key-{self.generated}'
         generation, offset = divmod(self.generated, GENERATION)
         self.generated += 1
-        kind = rng.choices(list(self.mix), self.mix.values())[0] if offset else 'payment'
+        kind = rng.choices(list(MIX), MIX.values())[0] if offset else 'payment'
         name = f'{generation}-{rng.randrange(2)}'
         fields = {'invoice': {'invoice': name}, 'lock': {'lock': name}, 'queue': {'lock': name},
                   'receipt': {'receipt': name}, 'payment': {'amount': BUDGET},
@@ -144,7 +141,7 @@ class Clients:
 
     def idempotency_header(self, write):
         key, attempt = write.request['key'], len(write.replies)
-        if self.version == 1 or write.path[1:] not in BUSINESS_ACTIONS:
+        if write.path[1:] not in BUSINESS_ACTIONS:
             return {'Idempotency-Key': key}
         return {'Idempotency-Key': f'{key}-{attempt}'} if (int(key[-1]) + attempt) % 2 else {}
 
@@ -196,7 +193,7 @@ class Clients:
     def have_exercised_every_rule(self):
         seen = {write.path[1:] if reply.status in (201, 202) else reply.body.decode()
                 for write in self.writes for reply in write.replies}
-        return seen >= {*self.mix, *REFUSALS[self.version]} and (self.version == 1 or self.promised)
+        return seen >= {*MIX, *REFUSALS} and self.promised
 
     async def retry(self, writes):
         """Retries each write until it gets a definite reply."""
