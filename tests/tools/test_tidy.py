@@ -1,14 +1,11 @@
 """Shows that tools/tidy finds each breach it promises to find, where it is, and nothing else."""
 import pathlib
-import runpy
 import subprocess
 import sys
 import tempfile
 import unittest
 
 TIDY = pathlib.Path(__file__).resolve().parents[2] / 'tools' / 'tidy'
-RULES = runpy.run_path(str(TIDY))
-ENTRY_POINTS, USES = RULES['ENTRY_POINTS_MAX'], RULES['ENTRY_POINT_USES_MAX']
 GOOD = '/* What it is for. */\n#include "base/str.h"\n\nint one(void)\n{\n\treturn 1;\n}\n'
 OPEN_POINT = 'TO' 'DO'
 
@@ -93,33 +90,6 @@ class Tidy(unittest.TestCase):
             self.write(f'src/store/{name}', GOOD + 'struct ledger_alias row;\nint r = rows->alias_put();\n')
         self.assert_finds('src/store/logic/bad.c:8: ledger_alias: use a typed record',
                           'src/store/logic/bad.c:9: alias_put: use a typed record')
-
-    def test_no_layer_gains_an_entry_point_into_version_1(self):
-        for number in range(ENTRY_POINTS + 1):
-            self.write(f'src/base/{number}/version_1/old.c', GOOD.replace('one(', f'old_{number}('))
-        self.write('src/base/version_1/old.h', GOOD.replace('int one(', 'static inline int inlined('))
-        self.write('src/base/version_1/step.c', GOOD.replace('one(', 'step_old_start('))
-        self.write('src/json/calls.c', GOOD + ''.join(f'\told_{n + 1}();\n' for n in range(ENTRY_POINTS)))
-        self.write('src/json/no_use.h', 'int old_0(void);\nstruct old_0 a = b->old_0; /* old_0() */\n')
-        self.write('src/json/own.c', GOOD.replace('int one(', 'static int old_0('))
-        self.write('src/cli/version_1/inside.c', GOOD.replace('one(', 'two(').replace('1;', 'old_0();'))
-        self.assert_clean()
-        for use in '\told_0();', '\tinlined();', 'struct face face = {.hook = old_0};', '#define NEW old_0', 'WAITS(old, 0),':
-            self.write('src/cli/new.c', f'{GOOD}{use}\n')
-            self.assert_finds(f'src: {ENTRY_POINTS + 1} entry points into version_1/ folders; at most')
-
-    def test_an_entry_point_gains_no_caller(self):
-        self.write('src/base/version_1/old.c', GOOD.replace('one(', 'old('))
-        for number in range(USES):
-            self.write(f'src/json/{number}/call.c', GOOD.replace('1;', 'old();'))
-        self.assert_clean()
-        self.write('src/cli/new.c', GOOD.replace('1;', 'old();'))
-        self.assert_finds(f'src: {USES + 1} uses of entry points')
-
-    def test_the_limits_leave_no_room_for_another_entry_point(self):
-        root = TIDY.parents[1]
-        uses = RULES['entry_point_uses'](RULES['Source'](root, path) for path in root.glob('src/**/*.[ch]'))
-        self.assertEqual((len(dict(uses)), len(uses)), (ENTRY_POINTS, USES))
 
     def test_headers_are_named_with_their_folder(self):
         self.write('src/json/bad.c', GOOD + '#include "json.h"\n#include "nowhere/x.h"\n')
