@@ -1,23 +1,12 @@
-# Every setting. `counterfoil config example --starter` prints a short file.
-#
-# Start a new file with version 2, as `counterfoil init` does:
-#
-#   version: 2
-#   upstreams:
-#     default: {url: "http://127.0.0.1:9000"}
-#   actions:
-#     tickets: {route: POST /v1/tickets}    # once per Idempotency-Key
-#     payments: {route: POST /v1/payments, unique: {by: [invoice_id]}}
-#
-# The listing below declares no write, so it follows version 1, which protects
-# undeclared writes too. Its values are that version's defaults, except for the url.
+# Every setting. For a short file: counterfoil config example --starter
+# The values are the defaults, except for url and undeclared.
 # Durations have a unit: ms, s, m, h or d. Sizes are bytes, or have a unit such as MiB.
 # ${NAME} and ${NAME:-default} insert environment variables; $${ is a literal ${.
 # Validate a file with `counterfoil config check FILE`.
 
-# The rules that this file follows. Write `version: 2` in every new file. A file without it
-# follows version 1, and `counterfoil config upgrade` converts it. Range: 1 to 2.
-version: 1
+# The format of this file. It is required. `counterfoil config upgrade` converts a file from
+# a release that did not need it. Range: 2 to 2.
+version: 2
 # Address of the data listener, which clients connect to. Port 0 picks a free port, printed
 # on the first line of output. Changing it requires a restart.
 listen: 127.0.0.1:8080
@@ -96,19 +85,18 @@ upstreams:
     # profile: stripe
     # Hosts that `counterfoil run` and the proxy listener intercept and send to this
     # upstream's url. A name without a port covers 443, 80 and the port of url. The default
-    # is the host of url, which in version 1 needs a profile.
+    # is the host of url.
     # hosts: [api.example.com]
     # Accounts that may use this upstream and read its stored results. Others get 403. The
-    # default is `all`, but version 2 requires this setting with a credential or
+    # default is `all`, but this setting is required with a credential or
     # client_certificate.
     # accounts: [payroll]
     # Declares that an account's access tokens for this upstream all belong to one user. A
     # retry with a renewed token then gets the stored response instead of 403. Test and live
     # tokens then need separate data directories.
-    # Version 2 only.
     # same_user: true
     # Answer new protected writes with 503 not-sent while this upstream gives no definite
-    # answers. The default is true in version 2 and false in version 1.
+    # answers. The default is true.
     # pause: false
     # Path below url that is tested during a pause, with a GET without credentials. Any
     # status below 500 passes. By default url itself is tested.
@@ -135,10 +123,6 @@ upstreams:
     # Egress proxy for this upstream: an http, https, socks5 or socks5h URL, optionally with
     # user:password@. The http_proxy and https_proxy environment variables are ignored.
     # proxy: http://proxy.example.com:3128
-    # Overrides without_token for this upstream and its actions. One of: auto | generate |
-    # observe | refuse.
-    # Version 1 only.
-    # without_token: generate
     # Forward the caller's Host header instead of the host in url. Needed when requests are
     # signed over the host, as with AWS SigV4.
     preserve_host: false
@@ -165,12 +149,6 @@ upstreams:
     # graphql: [/graphql]
     # Adds to the top-level websockets, for this upstream only.
     # websockets: [/events]
-    # Undeclared writes that only set values, as routes or as `mutation NAME`. A client's
-    # retry runs, with or without an idempotency key, but the gateway never resends one
-    # itself. `unless` names fields, at any depth, with which the request creates something.
-    # commands:NAME counts only a text with a command such as /close.
-    # Version 1 only.
-    # edits: ["PATCH /issues/{id} unless comment", mutation updateIssue]
     # Undeclared routes where a repeat has a second effect, such as a PUT that appends. With
     # proxy.listen, also list a GET route that the upstream runs like a POST. That GET then
     # cannot bypass an action or `undeclared: deny`.
@@ -234,10 +212,8 @@ accounts:
   # Where a listener gets a request's account. `key` uses an API key from `counterfoil key
   # create`, sent as a bearer token or in Counterfoil-Key. `jwt` uses a claim of a verified
   # JWT. `header` uses a header that a trusted proxy sets. `credential` makes each distinct
-  # credential an account, without verifying it. `project` exists only in version 1. One of:
-  # credential | key | jwt | header | project.
-  # The default in version 2 is key.
-  from: credential
+  # credential an account, without verifying it. One of: credential | key | jwt | header.
+  from: key
   # Headers besides Authorization that carry the caller's credential, such as X-Api-Key. A
   # request with another value is another caller's.
   # credential_headers: [X-Api-Key]
@@ -306,10 +282,6 @@ auth:
     if_unknown: refuse
 
 tokens:
-  # Reject protected requests that have no idempotency key. If false, they are forwarded
-  # unprotected. Declared actions always require one unless they are natural.
-  # Version 1 only.
-  required: true
   # Request header that carries the idempotency key.
   header: Idempotency-Key
   # Headers that may differ between a request and its retries or status queries, in addition
@@ -320,8 +292,8 @@ tokens:
   # ignore_cookies: [lb_node]
   # How long a finished operation is stored and replayed. A business key lasts for
   # unique.for instead. A write with an unknown outcome keeps its business key or
-  # idempotency key until it is resolved. In version 2, a write that never executed also
-  # expires if its client does not retry. Range: 100ms to forever.
+  # idempotency key until it is resolved. A write that never executed also expires if its
+  # client does not retry. Range: 100ms to forever.
   retention: 24h
   # How long an idempotency key is still rejected after its retention ends, so that a late
   # retry cannot execute again. With 0s it is reusable as soon as its operation is purged.
@@ -334,32 +306,16 @@ tokens:
   # to 1000000.
   max_waiters: 1000
 
-# Methods to protect when no action matches. PUT and DELETE requests are also protected if
-# they carry an idempotency key.
-# Version 1 only.
-protect: [POST, PATCH]
 # How to handle writes that match no action. `record` sends and records each one, so a retry
-# executes again. `keyed`, which needs version 2, protects those with an idempotency key and
-# records the rest. `pass` only sends them, and `deny` rejects them. Version 2 requires this
-# setting with a stored credential or an approval. `protect`, which deduplicates them,
-# exists only in version 1. One of: protect | pass | deny | record | keyed.
-# The default in version 2 is record.
-undeclared: protect
+# executes again. `keyed` protects those with an idempotency key and records the rest.
+# `pass` only sends them, and `deny` rejects them. It is required with a stored credential
+# or an approval. One of: pass | deny | record | keyed.
+undeclared: keyed
 # Business keys, locks and budgets from `serve`, or from release 0.3.0 or earlier, belong to
 # no project. With `own`, a background gateway counts them as this file's. With `ignore`, it
 # does not. With `check`, it looks at where each write went, and rejects a request if that
 # is unclear. One of: check | own | ignore.
 old_keys: check
-# How to handle an HTTP write without an idempotency key. `generate` assigns one and detects
-# retries by their content, `observe` assigns one and only reports them, and `refuse`
-# rejects the write. `auto` is generate under `counterfoil run`, and otherwise follows
-# tokens.required. One of: auto | generate | observe | refuse.
-# Version 1 only.
-without_token: auto
-# How long after an HTTP write an identical request without an idempotency key may be its
-# retry. tokens.retention limits it. Range: 0s to forever.
-# Version 1 only.
-repeat_window: 10m
 # Routes that only read despite their method, such as POST /v1/search. They are always
 # forwarded.
 reads: []
@@ -370,20 +326,17 @@ graphql: []
 # graphql: [/graphql]
 # Paths at which WebSockets are allowed. No rule applies to their messages. A path must be
 # listed if there is a rule to bypass: an action, a stored credential, an API key's list of
-# actions or `undeclared: deny`. An upstream with a stored credential has no WebSockets; in
-# version 1, that applies only with proxy.listen.
+# actions or `undeclared: deny`. An upstream with a stored credential has no WebSockets.
 websockets: []
 # websockets: [/events]
 # How the gateway responds to clients. `native` uses its own status codes and problem
 # documents. With `transparent`, a duplicate waits for the first result, an unsent request
 # never gets a 2xx, and upstream errors are relayed. `auto` is transparent for recognised
 # vendor SDKs and native otherwise. One of: auto | native | transparent.
-# The default in version 2 is transparent.
-client_mode: auto
+client_mode: transparent
 # With `json`, the gateway's errors are sent as application/json unless Accept names
 # application/problem+json. Some SDKs show their text only then. The body is the same.
 # Defaults to `problem`. One of: problem | json.
-# Version 2 only.
 # error_format: json
 
 statuses:
@@ -549,21 +502,6 @@ log:
   requests: true
 
 mcp:
-  # How to handle an MCP write without an idempotency key. `generate` assigns one and
-  # detects retries by their arguments; `refuse` rejects the call. One of: generate |
-  # refuse.
-  # Version 1 only.
-  without_token: generate
-  # How long after the result of an MCP write was delivered an identical call without an
-  # idempotency key is refused as a possible repeat. tokens.retention limits it. Setting it,
-  # even to the default, makes every write tool guarded. Range: 0s to forever.
-  # Version 1 only.
-  # repeat_window: 10m
-  # How a model is told to confirm a possible repeat. `tool` adds one tool to each wrapped
-  # server. `arguments` adds counterfoil_operation and counterfoil_retry to the schema of
-  # each write tool instead. Both arguments are always accepted. One of: tool | arguments.
-  # Version 1 only.
-  confirm_with: tool
   # How long a tool call waits for its write before it returns `running`. Clients commonly
   # give up after 60s. Range: 0s to 10m.
   wait: 45s
@@ -573,10 +511,6 @@ mcp:
   # How long a background gateway keeps running without a client, a console session, a
   # pending approval or job, or a write that it will send by itself. Range: 1s to forever.
   idle: 60s
-  # Fields of `_meta` in which a host identifies a tool call. An identical call with a known
-  # id is a retry.
-  # Version 1 only.
-  call_ids: [claudecode/toolUseId]
   # Browser origins that may call the MCP endpoints, besides loopback.
   origins: []
   # origins: ["https://app.example.com"]
@@ -628,14 +562,6 @@ mcp:
     # headers: [X-Tenant]
     # Overrides client_mode for this action. One of: auto | native | transparent.
     # client_mode: native
-    # Overrides without_token for this action. One of: auto | generate | observe | refuse.
-    # Version 1 only.
-    # without_token: generate
-    # Run an HTTP request without an idempotency key again if an identical one got a
-    # response, instead of rejecting it as a possible repeat. With proxy.listen, a profile
-    # cannot set it. Default: false.
-    # Version 1 only.
-    # repeatable: false
     # statuses:
       # Overrides statuses.not_sent for this action. Range: 300 to 599.
       # not_sent: [429]
@@ -726,18 +652,17 @@ mcp:
         # items: {type: string}
     # unique:
       # The fields that form the business key. With [invoice_id], each invoice is paid once,
-      # whatever the idempotency key. Version 2 takes names, JSON pointers and header:NAME,
-      # and rejects a request that lacks one.
+      # whatever the idempotency key. It takes names, JSON pointers and header:NAME. A
+      # request that lacks one is rejected.
       # by: [invoice_id]
       # How long a business key stays reserved. After that it can execute again. With per:
       # content there is no default, and every identical request is replayed for this long,
       # even an intended one. Range: 1s to forever. Default: 30d.
       # for: 30d
-      # With `account`, each account has its own business keys. With `global`, all accounts
-      # share them, and another account's duplicate is rejected without revealing the
-      # original. With unique.per, it is always `account`. One of: account | global.
-      # Default: account.
-      # The default in version 2 is global.
+      # With `account`, each account has its own business keys. With `global`, the default,
+      # all accounts share them, and another account's duplicate is rejected without
+      # revealing the original. With unique.per, it is always `account`. One of: account |
+      # global.
       # scope: account
       # Compare the business key case-insensitively. Use true for all of it, or list entries
       # of unique.by. Default: false.
@@ -1157,12 +1082,6 @@ mcp:
     # Marks the action as inherently idempotent, such as a PUT to an ID. It needs no
     # idempotency key and can be resent.
     # natural: true
-  # orders.search:
-    # route: POST /v1/orders/search
-    # Like natural, but --guard and --once override it, and a POST whose path names a read
-    # counts as one. config import-openapi writes it.
-    # Version 1 only.
-    # assume_natural: true
   # messages.send:
     # route: POST /
     # AWS operation, without its service prefix, or JSON-RPC method that the action matches
@@ -1229,9 +1148,6 @@ mcp:
         # fits this glob. Unlike `contains`, it never matches a success that quotes the
         # text.
         # tool_error: Unknown recipient*
-    # Overrides repeat_window and mcp.repeat_window for this action. Range: 0s to forever.
-    # Version 1 only.
-    # repeat_window: 1h
     # probe:
       # For an action with tool: a read-only tool of the same server, in place of probe.get
       # and the statuses.
@@ -1260,31 +1176,18 @@ mcp:
     # Environment variables for command. A value is a string, or {secret: NAME} for a stored
     # secret.
     # env: {MAIL_KEY: {secret: mail_key}}
-    # Like an upstream's accounts, for a server without `upstream`. Version 2 requires it if
-    # env has a stored secret.
+    # Like an upstream's accounts, for a server without `upstream`. It is required if env
+    # has a stored secret.
     # accounts: [support]
     # Globs for tools that only read. Their calls are not recorded.
     # read: ["search_*"]
-    # Globs for write tools that run again when an identical call got a response.
-    # Version 1 only.
-    # repeatable: ["mark_*"]
-    # Globs for write tools whose identical calls need a confirmation. It overrides
-    # `repeatable`.
-    # Version 1 only.
-    # guard: ["delete_*"]
-    # Globs for write tools that are harmless to run twice, as with --idempotent.
-    # Version 1 only.
-    # idempotent: ["set_*"]
     # With `trust`, a tool with readOnlyHint is a read. With `ignore`, the server's hints do
     # not count, and only `read` decides. One of: trust | ignore. Default: trust.
     # annotations: trust
     # Overrides mcp.timeout for this server. Range: 100ms to 24h.
     # timeout: 10m
-    # Overrides mcp.repeat_window for this server. Range: 0s to forever.
-    # Version 1 only.
-    # repeat_window: 10m
 
-# More settings of actions and servers, for a file with `version: 2`.
+# More settings of actions and servers.
 # actions:
   # reports.send:
     # route: PUT /v1/reports/{report_id}
@@ -1293,20 +1196,16 @@ mcp:
       # issue-49`. With unique.by, it is sent once for each task and value. `content` is for
       # a write without an ID: an identical request is a retry until a client has been given
       # the result. One of: task | content.
-      # Version 2 only.
       # per: task
       # Route parameters to leave out of the business key, which otherwise contains the
       # whole path. List those that a retry generates anew, such as txn in PUT /send/{txn}.
-      # Version 2 only.
       # without: [report_id]
     # Body and query fields that a retry may change, such as memo or /items/*/note. That
     # retry gets the first result, and its own values are discarded. Requires unique.
-    # Version 2 only.
     # may_differ: [memo, /lines/*/note]
     # What a success looks like, as in [{status: 201, at: /id}]. A response below 400 that
     # matches no condition, such as a maintenance page, leaves the outcome unknown. The
     # syntax is that of failed_when.
-    # Version 2 only.
     # succeeded_when: [{status: 201, at: /id}]
     # downstream_key:
       # header: Idempotency-Key
@@ -1315,7 +1214,6 @@ mcp:
       # so the upstream also deduplicates a retry that reaches an empty store. It still
       # generates one if the client sent none, or if an earlier stored write sent that
       # value. Defaults to `gateway`. One of: gateway | client.
-      # Version 2 only.
       # from: client
   # reminders.send:
     # route: POST /v1/reminders
@@ -1325,7 +1223,6 @@ mcp:
       # later retry is sent, and can make the write twice. Without this setting, retries are
       # held for unique.for, or else until the write is resolved. It cannot be combined with
       # probe, lock, budget, job, the outbox or downstream_key. Range: 0s to 365d.
-      # Version 2 only.
       # hold: 0s
   # drafts.create:
     # tool: mail/create_draft
@@ -1334,13 +1231,11 @@ mcp:
       # - at: /content/0/text
         # Reads the string at `at` as JSON, and tests the value at this pointer in it, as in
         # {at: /content/0/text, json: /id}.
-        # Version 2 only.
         # json: /status
         # in: [400, 429]
       # Only in a tool's failed_when and unknown_when: match a JSON-RPC error if the first 1
       # KiB of its message fits this glob. `at` is then optional, and points into the error,
       # as /code does.
-      # Version 2 only.
       # - rpc_error: "*Too Many Requests*"
   # payouts.create:
     # route: POST /v1/payouts
@@ -1349,46 +1244,36 @@ mcp:
       # A program and its arguments, in place of a request and its statuses. It runs in this
       # file's directory, reads the write as JSON, and prints `{"found": false}` or
       # `{"found": true, "response": BODY}`.
-      # Version 2 only.
       # command: [sh, find-payout.sh]
       # The values that the search is known to find. An empty result counts as absent only
       # if every searched value matches in full; for a command, every value of unique.by. A
       # mapping must list exactly those, and there '.*' allows any value. Setting it also
       # drops hits that are stored results of other business keys.
-      # Version 2 only.
       # values: '[A-Z0-9-]{1,64}'
     # For this long after a write's first attempt, the gateway itself sends it again
     # whenever its probe proves it absent, even if the client has gone on. The write then
     # comes late, so do not use this if a later write may undo it. Requires route, unique
     # and a probe that can prove absence. Range: 10ms to 365d.
-    # Version 2 only.
     # finish: 10m
     # fields: {amount: {type: money, currency: EUR, unit: minor}}
     # unknown_fields: keep
     # Limits on each account's new writes of this action, by number or by amount. A write
     # must fit all of them, or it gets 429. Replays and failed writes do not count.
-    # Version 2 only.
     # caps:
       # Maximum number of writes in a period. Range: 1 to 1000000000.
-      # Version 2 only.
       # - writes: 100
         # The cap's period, which starts on the full minute, hour or day in UTC. One of:
         # minute | hour | day.
-        # Version 2 only.
         # per: hour
       # Money field to add up, instead of counting writes.
-      # Version 2 only.
       # - amount: amount
         # Maximum sum of `amount` in a period, in minor units (cents).
-        # Version 2 only.
         # max: 500000
         # Currency of `max`. Defaults to the field's fixed currency. An amount in a currency
         # that no cap lists gets 422.
-        # Version 2 only.
         # currency: EUR
         # per: day
 # mcp_servers:
   # mail:
     # Like an upstream's same_user, for this server's credentials.
-    # Version 2 only.
     # same_user: true

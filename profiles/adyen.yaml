@@ -19,10 +19,6 @@ upstreams:
     failed_when: [{at: /resultCode, in: [Refused, Cancelled, Error]}]
     # Another request with this key is still running, or has been processed [1].
     unknown_when: [{at: /errorCode, is: "704"}]
-    edits:
-      - PATCH /{version}/paymentLinks/{link}
-      - PATCH /{version}/sessions/{session}
-      - DELETE /{version}/storedPaymentMethods/{method}
 
 reads:
   - POST /{version}/paymentMethods

@@ -4,22 +4,6 @@
 upstreams:
   default:
     base_paths: ["/{subpath}"] # of ROOT_URL
-    # PUT and DELETE need no entry.
-    edits:
-      - PATCH /api/v1/repos/{owner}/{repo}
-      - PATCH /api/v1/repos/{owner}/{repo}/issues/{number}
-      - PATCH /api/v1/repos/{owner}/{repo}/issues/comments/{id}
-      - PATCH /api/v1/repos/{owner}/{repo}/issues/{number}/comments/{id}
-      - POST /api/v1/repos/{owner}/{repo}/issues/{number}/deadline
-      - POST /api/v1/repos/{owner}/{repo}/issues/{number}/labels
-      - PATCH /api/v1/repos/{owner}/{repo}/pulls/{number}
-      - POST /api/v1/repos/{owner}/{repo}/pulls/{number}/requested_reviewers
-      - PATCH /api/v1/repos/{owner}/{repo}/labels/{id}
-      - PATCH /api/v1/repos/{owner}/{repo}/milestones/{id}
-      - PATCH /api/v1/repos/{owner}/{repo}/releases/{id}
-      - PATCH /api/v1/repos/{owner}/{repo}/releases/{id}/assets/{asset}
-      - PATCH /api/v1/orgs/{org}/labels/{id}
-      - POST /api/v1/repos/{owner}/{repo}/pulls/{number}/merge # Gitea refuses a second merge
 
 # git clone and git fetch use POST but change nothing, and neither does rendering. The routes are
 # in Gitea's API description, https://docs.gitea.com/api/.
@@ -78,7 +62,6 @@ actions:
   comments.create:
     route: POST /api/v1/repos/{owner}/{repo}/issues/{number}/comments
     summary: "Comment on {owner}/{repo}#{number}"
-    repeatable: true
     if_invalid: forward
     max_body: 8MiB
     unknown_fields: keep
@@ -137,7 +120,6 @@ actions:
   reviews.create: &review
     route: POST /api/v1/repos/{owner}/{repo}/pulls/{number}/reviews
     summary: "Review {owner}/{repo}#{number}"
-    repeatable: true
     if_invalid: forward
     max_body: 8MiB
     response: {reference: /id, resource: /html_url}

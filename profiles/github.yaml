@@ -26,60 +26,6 @@ upstreams:
       - {status: 403, at: /message, contains: rate limit}
       - {at: /errors/0/type, in: [RATE_LIMITED, RATE_LIMIT]}
       - {at: /errors/0/message, contains: was submitted too quickly}
-    # PUT and DELETE need no entry.
-    edits:
-      - PATCH /repos/{owner}/{repo}
-      - PATCH /repos/{owner}/{repo}/issues/{number}
-      - PATCH /repos/{owner}/{repo}/issues/comments/{id}
-      - POST /repos/{owner}/{repo}/issues/{number}/assignees
-      - POST /repos/{owner}/{repo}/issues/{number}/labels
-      - PATCH /repos/{owner}/{repo}/pulls/{number}
-      - PATCH /repos/{owner}/{repo}/pulls/comments/{id}
-      - POST /repos/{owner}/{repo}/pulls/{number}/requested_reviewers
-      - PATCH /repos/{owner}/{repo}/comments/{id}
-      - PATCH /repos/{owner}/{repo}/labels/{name}
-      - PATCH /repos/{owner}/{repo}/milestones/{number}
-      - PATCH /repos/{owner}/{repo}/releases/{id}
-      - PATCH /repos/{owner}/{repo}/releases/assets/{id}
-      - PATCH /repos/{owner}/{repo}/actions/variables/{name}
-      - PATCH /gists/{id}
-      - PATCH /gists/{id}/comments/{comment}
-      - PATCH /notifications/threads/{id}
-      - mutation updateIssue
-      - mutation closeIssue
-      - mutation reopenIssue
-      - mutation pinIssue
-      - mutation unpinIssue
-      - mutation updateIssueComment
-      - mutation updatePullRequest
-      - mutation closePullRequest
-      - mutation reopenPullRequest
-      - mutation markPullRequestReadyForReview
-      - mutation convertPullRequestToDraft
-      - mutation enablePullRequestAutoMerge
-      - mutation disablePullRequestAutoMerge
-      - mutation requestReviews
-      - mutation requestReviewsByLogin
-      - mutation updatePullRequestReview
-      - mutation updatePullRequestReviewComment
-      - mutation resolveReviewThread
-      - mutation unresolveReviewThread
-      - mutation addLabelsToLabelable
-      - mutation removeLabelsFromLabelable
-      - mutation addAssigneesToAssignable
-      - mutation removeAssigneesFromAssignable
-      - mutation replaceActorsForAssignable
-      - mutation lockLockable
-      - mutation unlockLockable
-      - mutation updateLabel
-      - mutation updateRepository
-      - mutation updateDiscussion
-      - mutation updateDiscussionComment
-      - mutation updateProjectV2ItemFieldValue
-      - mutation clearProjectV2ItemFieldValue
-      # GitHub refuses a second merge, and a second asset of the same name [1].
-      - mutation mergePullRequest
-      - POST /repos/{owner}/{repo}/releases/{id}/assets
 
 graphql: [/graphql]
 
@@ -114,7 +60,6 @@ x-mutation: &mutation
 
 x-review-mutation: &review_mutation
   <<: *mutation
-  repeatable: true
   marker: {<<: *marker, at: /input/body}
 
 x-nodes: &nodes
@@ -152,7 +97,6 @@ actions:
     <<: *write
     route: POST /repos/{owner}/{repo}/issues/{number}/comments
     summary: "Comment on {owner}/{repo}#{number}"
-    repeatable: true
     marker: *marker
     probe:
       get: "/repos/{owner}/{repo}/issues/{number}/comments?per_page=100&since={since}"
@@ -181,7 +125,6 @@ actions:
     <<: *write
     route: POST /repos/{owner}/{repo}/pulls/{number}/reviews
     summary: "Review {owner}/{repo}#{number}"
-    repeatable: true
     marker: *marker
     probe:
       get: "/repos/{owner}/{repo}/pulls/{number}/reviews?per_page=100"
@@ -198,7 +141,6 @@ actions:
     <<: *write
     route: POST /repos/{owner}/{repo}/pulls/{number}/comments
     summary: "Comment on the changes of {owner}/{repo}#{number}"
-    repeatable: true
     marker: *marker
     probe:
       get: "/repos/{owner}/{repo}/pulls/{number}/comments?sort=created&direction=asc&per_page=100&since={since}"
@@ -245,7 +187,6 @@ actions:
     <<: *mutation
     mutation: addComment
     summary: "Comment on {/input/subjectId}"
-    repeatable: true
     marker: {<<: *marker, at: /input/body}
     response: {resource: /data/addComment/commentEdge/node/url}
     probe:

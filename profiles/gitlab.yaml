@@ -8,32 +8,11 @@
 # Sources:
 #   [1] issues.md, merge_requests.md, notes.md and oauth2.md in doc/api of GitLab's repository
 #       (https://docs.gitlab.com/api/)
-#   [2] npm package @gitbeaker/core: the routes of edits, rendering and lint
-#   [3] app/services/issuable_base_service.rb and lib/gitlab/quick_actions/extractor.rb in that
-#       repository: quick actions
+#   [2] npm package @gitbeaker/core: the routes of rendering and lint
 
 upstreams:
   default:
     url: https://gitlab.com
-    edits:
-      # A text can hold quick actions, which run again on each edit, and /spend adds up [3].
-      - PUT /api/v4/projects/{project}/issues/{issue} unless commands:description
-      - PUT /api/v4/projects/{project}/merge_requests/{request} unless commands:description
-      - PUT /api/v4/projects/{project}/{kind}/{id}/notes/{note} unless commands:body
-      - PUT /api/v4/projects/{project}/{kind}/{id}/discussions/{discussion}/notes/{note} unless commands:body
-      - PUT /api/v4/groups/{group}/epics/{epic} unless commands:description
-      - PUT /api/v4/groups/{group}/epics/{epic}/notes/{note} unless commands:body
-      - mutation updateIssue unless commands:description
-      - mutation mergeRequestUpdate unless commands:description
-      - mutation updateNote unless commands:body
-      - POST /api/v4/projects/{project}/{kind}/{id}/subscribe
-      - POST /api/v4/projects/{project}/{kind}/{id}/unsubscribe
-      - POST /api/v4/projects/{project}/{kind}/{id}/time_estimate
-      - POST /api/v4/projects/{project}/{kind}/{id}/reset_time_estimate
-      - POST /api/v4/projects/{project}/merge_requests/{request}/approve
-      - POST /api/v4/projects/{project}/merge_requests/{request}/unapprove
-      - POST /api/v4/projects/{project}/pipelines/{pipeline}/cancel
-      - POST /api/v4/projects/{project}/jobs/{job}/cancel
     # Each of these adds a commit or a package file. A repeated merge is refused, so it needs no entry.
     creates:
       - PUT /api/v4/projects/{project}/repository/files/{path}
@@ -71,7 +50,6 @@ x-scan: &scan {items: response, created: /created_at, order: newest_first, pagin
 
 x-note: &note
   if_invalid: forward
-  repeatable: true
   max_body: 8MiB
   response: {reference: /id}
   marker: {<<: *marker, at: /body}

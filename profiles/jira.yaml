@@ -15,29 +15,6 @@
 upstreams:
   default:
     base_paths: ["/ex/jira/{cloud}"]
-    # An edit, a transition or a link can also add a comment or a worklog [1].
-    edits:
-      - PUT /rest/api/{version}/issue/{issue} unless comment worklog
-      - POST /rest/api/{version}/issue/{issue}/transitions unless comment worklog
-      - POST /rest/api/{version}/issueLink unless comment # a duplicate link is ignored [1]
-      - PUT /rest/api/{version}/issue/{issue}/assignee
-      - PUT /rest/api/{version}/issue/{issue}/comment/{id}
-      - PUT /rest/api/{version}/issue/{issue}/properties/{name}
-      - PUT /rest/api/{version}/issue/{issue}/remotelink/{id}
-      - POST /rest/api/{version}/issue/{issue}/votes
-      - POST /rest/api/{version}/issue/{issue}/watchers
-      - PUT /rest/api/{version}/component/{id}
-      - PUT /rest/api/{version}/version/{id}
-      - POST /rest/agile/1.0/backlog/issue
-      - POST /rest/agile/1.0/backlog/{board}/issue
-      - POST /rest/agile/1.0/board/{board}/issue
-      - POST /rest/agile/1.0/epic/{epic}
-      - POST /rest/agile/1.0/epic/{epic}/issue
-      - PUT /rest/agile/1.0/issue/rank
-      - PUT /rest/agile/1.0/issue/{issue}/estimation
-      - POST /rest/agile/1.0/sprint/{sprint}
-      - PUT /rest/agile/1.0/sprint/{sprint}
-      - POST /rest/agile/1.0/sprint/{sprint}/issue
 
 reads:
   - POST /rest/api/{version}/search/jql
@@ -89,7 +66,6 @@ actions:
     route: POST /rest/api/{version}/issue/{issue}/comment
     summary: "Comment on {issue}"
     if_invalid: forward
-    repeatable: true
     response: {reference: /id, resource: /self}
     marker: *marker
     # The write's version decides whether the body is a text (2) or a document (3).

@@ -1,7 +1,6 @@
 # linear: Linear issues and comments: confirms and resends by an ID that the gateway chooses
 # Hosts: api.linear.app
 # Targets: /input/teamId /input/issueId /input/projectId /input/initiativeId /input/parentId
-# Target of commentCreate: {/input/issueId}
 #
 # Both mutations accept a UUID v4 in input.id. Linear does not promise that a query shows a write at
 # once, so a missing ID proves nothing. It rejects a repeated ID [4], so a resend cannot execute twice.
@@ -29,44 +28,6 @@ upstreams:
     not_sent_when: # [3]
       - {at: /errors/0/extensions/code, is: RATELIMITED}
       - {at: /errors/0/extensions/type, is: ratelimited}
-    # projectUpdate and initiativeUpdate edit the project or initiative. They post no status update [1].
-    # A template may create sub-issues.
-    edits:
-      - mutation issueUpdate unless lastAppliedTemplateId
-      - mutation issueBatchUpdate unless lastAppliedTemplateId
-      - mutation issueAddLabel
-      - mutation issueRemoveLabel
-      - mutation issueSubscribe
-      - mutation issueUnsubscribe
-      - mutation issueArchive
-      - mutation issueUnarchive
-      - mutation issueLabelUpdate
-      - mutation issueRelationUpdate
-      - mutation commentUpdate
-      - mutation commentResolve
-      - mutation commentUnresolve
-      - mutation attachmentUpdate
-      - mutation documentUpdate
-      - mutation cycleUpdate
-      - mutation projectUpdate unless lastAppliedTemplateId
-      - mutation projectAddLabel
-      - mutation projectRemoveLabel
-      - mutation projectArchive
-      - mutation projectUnarchive
-      - mutation projectLabelUpdate
-      - mutation projectMilestoneUpdate
-      - mutation projectUpdateUpdate
-      - mutation initiativeUpdate
-      - mutation initiativeAddLabel
-      - mutation initiativeRemoveLabel
-      - mutation initiativeArchive
-      - mutation initiativeUnarchive
-      - mutation initiativeUpdateUpdate
-      - mutation customerUpdate
-      - mutation customerNeedUpdate
-      - mutation releaseUpdate
-      - mutation notificationUpdate
-      - mutation workflowStateUpdate
 
 graphql: [/graphql]
 
@@ -105,7 +66,6 @@ actions:
     <<: *create
     mutation: commentCreate
     summary: "Comment on {/input/issueId}"
-    repeatable: true
     response: {reference: /data/commentCreate/comment/id}
     probe:
       post: /graphql

@@ -21,19 +21,6 @@ upstreams:
       - {at: /batch_header/batch_status, is: DENIED}
       - {at: /state, is: failed}
     unknown_when: [{at: /details/0/issue, is: PREVIOUS_REQUEST_IN_PROGRESS}]
-    edits:
-      - PATCH /v2/checkout/orders/{order}
-      - PATCH /v2/checkout/orders/{order}/trackers/{tracker}
-      - POST /v2/payments/authorizations/{id}/void
-      - PATCH /v1/catalogs/products/{product}
-      - PATCH /v1/billing/plans/{plan}
-      - POST /v1/billing/plans/{plan}/activate
-      - POST /v1/billing/plans/{plan}/deactivate
-      - PATCH /v1/billing/subscriptions/{subscription}
-      - POST /v1/billing/subscriptions/{subscription}/activate
-      - POST /v1/billing/subscriptions/{subscription}/suspend
-      - POST /v1/billing/subscriptions/{subscription}/cancel
-      - PATCH /v1/notifications/webhooks/{webhook}
 
 reads:
   # An access token must never be stored or replayed.

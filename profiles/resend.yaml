@@ -11,23 +11,9 @@ upstreams:
     url: https://api.resend.com
     # Another request with this key is still running [1].
     unknown_when: [{at: /name, is: concurrent_idempotent_requests}]
-    edits:
-      - PATCH /emails/{email}
-      - POST /emails/{email}/cancel
-      - PATCH /audiences/{audience}/contacts/{contact}
-      - PATCH /broadcasts/{broadcast}
-      - PATCH /contact-properties/{property}
-      - PATCH /contacts/{contact}
-      - PATCH /contacts/{contact}/topics
-      - PATCH /domains/{domain}
-      - PATCH /segments/{segment}
-      - PATCH /templates/{template}
-      - PATCH /topics/{topic}
-      - PATCH /webhooks/{webhook}
 
 x-email: &email
   if_invalid: forward
-  repeatable: true
   # Only these two endpoints take a key, and keep it for 24 hours [1].
   downstream_key: {header: Idempotency-Key, for: 23h}
 

@@ -1,8 +1,6 @@
 # slack: Slack messages: confirms a message by its metadata, never resends
 # Hosts: slack.com, www.slack.com
 # Targets: channel channel_id
-# Target of /api/chat.postEphemeral: {channel}
-# Target of /api/chat.scheduleMessage: {channel}
 #
 # Sources:
 #   [1] npm packages @slack/web-api 8.8.0 and @slack/types: methods, metadata, include_all_metadata
@@ -19,37 +17,6 @@ upstreams:
       - {at: /error, in: [ratelimited, rate_limited, token_expired, token_revoked, invalid_auth, not_authed]}
     # Methods also run when they are sent as GET. Those in `reads` stay reads.
     creates: ["GET /api/{method}"]
-    # A repeat sets the same value, or gets an error such as already_reacted. Setting a topic or a
-    # purpose is not listed, because it also posts a message.
-    edits:
-      - POST /api/chat.update unless file_ids
-      - POST /api/chat.delete
-      - POST /api/chat.deleteScheduledMessage
-      - POST /api/assistant.threads.setStatus
-      - POST /api/assistant.threads.setTitle
-      - POST /api/bookmarks.edit
-      - POST /api/bookmarks.remove
-      - POST /api/conversations.archive
-      - POST /api/conversations.close
-      - POST /api/conversations.invite
-      - POST /api/conversations.join
-      - POST /api/conversations.kick
-      - POST /api/conversations.leave
-      - POST /api/conversations.mark
-      - POST /api/conversations.open
-      - POST /api/conversations.rename
-      - POST /api/conversations.unarchive
-      - POST /api/files.delete
-      - POST /api/pins.add
-      - POST /api/pins.remove
-      - POST /api/reactions.add
-      - POST /api/reactions.remove
-      - POST /api/usergroups.update
-      - POST /api/usergroups.users.update
-      - POST /api/users.profile.set
-      - POST /api/users.setPresence
-      - POST /api/views.publish
-      - POST /api/views.update
 
 # The SDK sends every method as a POST [1].
 reads:
@@ -95,7 +62,6 @@ reads:
 
 x-message: &message
   if_invalid: forward
-  repeatable: true
   unknown_fields: keep
   fields:
     channel: {type: any}

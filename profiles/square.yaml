@@ -18,14 +18,6 @@ upstreams:
   default:
     url: https://connect.squareup.com
     failed_when: [{at: /refund/status, in: [FAILED, REJECTED]}]
-    edits:
-      - POST /v2/payments/cancel
-      - POST /v2/payments/{payment}/cancel
-      - POST /v2/payments/{payment}/complete
-      - POST /v2/cards/{card}/disable
-      - POST /v2/invoices/{invoice}/cancel
-      - POST /v2/subscriptions/{subscription}/cancel
-      - POST /v2/terminals/checkouts/{checkout}/cancel
 
 reads:
   # An access token must never be stored or replayed.

@@ -7,7 +7,6 @@
 #   [2] https://docs.stripe.com/currencies
 #   [3] npm package stripe 23.4.0: hosts, routes, error types and the default timeout
 #   [4] https://docs.stripe.com/api-v2-overview#idempotency
-#   [5] https://github.com/stripe/stripe-ruby
 
 upstreams:
   default:
@@ -25,34 +24,6 @@ upstreams:
     failed_when: [{at: /error/type, is: card_error}]
     # Older API versions report a rate limit with status 400 [3].
     not_sent_when: [{status: 400, at: /error/code, is: rate_limit}]
-    # An update is a POST too. It is resent only for its client, or it could undo a later one.
-    edits:
-      - POST /v1/customers/{id} unless source
-      - POST /v1/subscriptions/{id} unless items add_invoice_items billing_cycle_anchor
-      - POST /v1/accounts/{id} unless external_account
-      - POST /v1/charges/{id}
-      - POST /v1/checkout/sessions/{id} unless line_items
-      - POST /v1/coupons/{id}
-      - POST /v1/invoiceitems/{id}
-      - POST /v1/invoices/{id}
-      - POST /v1/payment_intents/{id}
-      - POST /v1/payment_links/{id}
-      - POST /v1/payment_methods/{id}
-      - POST /v1/payouts/{id}
-      - POST /v1/plans/{id}
-      - POST /v1/prices/{id}
-      - POST /v1/products/{id}
-      - POST /v1/promotion_codes/{id}
-      - POST /v1/refunds/{id}
-      - POST /v1/setup_intents/{id}
-      - POST /v1/subscription_items/{id}
-      - POST /v1/tax_rates/{id}
-      - POST /v1/transfers/{id}
-      - POST /v1/webhook_endpoints/{id}
-      # Some SDKs send a key with a DELETE [5], and its retry must run.
-      - DELETE /v1/{kind}/{id}
-      - DELETE /v1/{group}/{kind}/{id}
-      - DELETE /v1/{parent}/{parent_id}/{kind}/{id}
 
 reads:
   - POST /v1/invoices/create_preview

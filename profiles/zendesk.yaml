@@ -8,17 +8,6 @@
 
 upstreams:
   default:
-    # A comment is added by updating its ticket. A parameter also matches `1.json` and `update_many`.
-    edits:
-      - PUT /api/v2/tickets/{ticket} unless comment voice_comment
-      - PUT /api/v2/requests/{request} unless comment
-      - PUT /api/v2/tickets/{ticket}/tags
-      - PUT /api/v2/tickets/{ticket}/tags.json
-      - POST /api/v2/tickets/{ticket}/tags
-      - POST /api/v2/tickets/{ticket}/tags.json
-      - PUT /api/v2/users/{user}
-      - PUT /api/v2/organizations/{organization}
-      - PUT /api/v2/groups/{group}
     # These send an email.
     creates:
       - PUT /api/v2/users/{user}/identities/{identity}/request_verification

@@ -1,4 +1,4 @@
-# The gateway of `make run`. Start your own file with `counterfoil config example --version 2 --starter`.
+# The gateway of `make run`. Start your own file with `counterfoil config example --starter`.
 version: 2
 undeclared: keyed
 

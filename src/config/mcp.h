@@ -11,8 +11,6 @@ enum { SETTINGS_NAME_DIGEST_BYTES = 8 }; /* in hexadecimal, the name of a server
 
 enum settings_annotations { SETTINGS_ANNOTATIONS_TRUST, SETTINGS_ANNOTATIONS_IGNORE };
 
-enum settings_confirm_with { SETTINGS_CONFIRM_WITH_TOOL, SETTINGS_CONFIRM_WITH_ARGUMENTS };
-
 struct settings_variable {
 	struct str name, value;
 	struct str secret; /* the name of the secret that holds the value; or empty */
@@ -34,10 +32,9 @@ struct settings_mcp_server {
 	struct text_list command; /* empty: the gateway does not start it */
 	struct settings_environment env;
 	struct account_list accounts; /* a remote server's upstream has a list too */
-	struct text_list read, repeatable, guard, idempotent; /* globs */
-	int annotations;				      /* enum settings_annotations */
-	int64_t timeout_ms, repeat_window_ms;		      /* its own, or those of `mcp` */
-	bool has_repeat_window;				      /* of its own */
+	struct text_list read;	      /* globs */
+	int annotations;	      /* enum settings_annotations */
+	int64_t timeout_ms;	      /* its own, or that of `mcp` */
 };
 
 bool settings_is_server_name(struct str name);
@@ -69,7 +66,7 @@ bool settings_admits_tool(const struct settings *settings, struct str server, st
  */
 
 /* Always asks one approver. Operations store it as mcp:SERVER/TOOL. */
-const struct action *settings_approve_action(const struct settings *settings);
+const struct action *settings_approve_action(void);
 
 /* No declared action has a colon in its name. */
 static inline bool settings_is_approve_action(struct str name)

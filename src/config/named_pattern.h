@@ -1,4 +1,4 @@
-/* The part of a rule of `init --protect` or --only that names a write and its business key. */
+/* The part of a rule of `init --protect` that names a write and its business key. */
 #ifndef CONFIG_NAMED_PATTERN_H
 #define CONFIG_NAMED_PATTERN_H
 

@@ -36,15 +36,8 @@ struct str profile_hosts(const struct profile *profile);
  */
 bool profile_baseline_has(struct str profile, struct str entry);
 
-/* The digest that the action keeps from release 0.3.0, although it has changed; or empty. */
+/* The released digest that a changed action keeps, by "NAME" or "NAME DIGEST"; or empty. */
 struct str profile_baseline_digest(struct str profile, struct str action);
-
-/*
- * The field that names a write's target for a task, if the path does not; or empty. It is the first
- * in the list that the probe scans, or else on the profile's `# Target of` line. Stored tasks
- * depend on it. Only a built-in profile's unchanged action has one, and `action` may be NULL.
- */
-struct str profile_target(struct str name, const struct action *action);
 
 /*
  * The body fields that say where a write goes, on the profile's `# Targets:` line, separated by

@@ -34,11 +34,6 @@ int settings_qualify(struct settings *settings, int64_t project, bool stores_pla
 struct str settings_stored_name(const struct settings *settings, struct str name,
 				struct arena *mem);
 
-/* Undoes what turns protection off, in a file that the user did not name. 0, FAIL_MEMORY. */
-int settings_keep_protection(struct settings *settings);
-/* Whether there is anything to undo. */
-bool settings_relax_protection(const struct settings *settings);
-
 /* Whether the file that they came from now has other bytes. False if it is unreadable. Blocks. */
 bool settings_file_has_changed(const struct settings *settings, const char *file);
 

@@ -119,16 +119,10 @@ struct settings_credential {
 	} oauth2;
 };
 
-#define SETTINGS_UNLESS_COMMANDS "commands:" /* before a name in `unless` */
-
 struct settings_route {
 	struct str method;
 	struct route route;
 	bool is_new; /* a profile's, and not in its baseline (config/profiles.h) */
-
-	/* only in `edits` */
-	struct str mutation;	 /* instead of the method and route; or empty */
-	struct text_list unless; /* with one of these fields, the request creates something */
 };
 
 struct route_list {
@@ -166,22 +160,21 @@ struct settings_upstream {
 	int64_t idle_timeout_ms;       /* a pooled connection idle for longer is not reused */
 	struct str client_certificate; /* PEM file for mutual TLS; empty: none */
 	struct str client_key;	       /* PEM file; set whenever client_certificate is */
-	struct str proxy;  /* URL of the egress proxy, may hold a password; empty: direct */
-	int without_token; /* enum without_token */
+	struct str proxy; /* URL of the egress proxy, may hold a password; empty: direct */
 	struct currency_digits currency_digits;
 	bool pause;	   /* new declared writes are paused during an outage */
 	struct str health; /* the path that tests it then; empty: its URL */
 
 	/* counterfoil run; see config/hosts.h */
 	struct text_list hosts; /* whose requests are intercepted and sent to `url` */
-	bool has_default_host;	/* version 2 without `hosts`: the host of `url` is intercepted */
+	bool has_default_host;	/* without `hosts`: the host of `url` is intercepted */
 	bool is_implicit;	/* a run added it; no file declares it */
 	struct str profile;	/* its name or file; empty: none */
 	int client_mode;	/* enum client_mode; already resolved against the top level */
 	struct route_list reads, graphql, websockets; /* in addition to the top-level ones */
-	struct route_list edits, creates;	      /* see gate/upstream/version_1/edits.h */
-	struct route_list base_paths;		      /* their methods are empty */
-	struct rule_response errors;		      /* only its conditions; for all its writes */
+	struct route_list creates;    /* undeclared routes where a repeat has an effect */
+	struct route_list base_paths; /* their methods are empty */
+	struct rule_response errors;  /* only its conditions; for all its writes */
 
 	/* see config/project.h */
 	int64_t route; /* digest of what a run or an option added; or 0 */
@@ -223,12 +216,10 @@ enum settings_accounts {
 	SETTINGS_ACCOUNTS_CREDENTIAL,
 	SETTINGS_ACCOUNTS_KEY,
 	SETTINGS_ACCOUNTS_JWT,
-	SETTINGS_ACCOUNTS_HEADER,
-	SETTINGS_ACCOUNTS_PROJECT /* only while the file is read; see accounts.is_project */
+	SETTINGS_ACCOUNTS_HEADER
 };
 enum settings_old_keys { SETTINGS_OLD_KEYS_CHECK, SETTINGS_OLD_KEYS_OWN, SETTINGS_OLD_KEYS_IGNORE };
 enum settings_undeclared {
-	SETTINGS_UNDECLARED_PROTECT,
 	SETTINGS_UNDECLARED_PASS,
 	SETTINGS_UNDECLARED_DENY,
 	SETTINGS_UNDECLARED_RECORD,
@@ -279,8 +270,6 @@ enum settings_credential_changed {
 
 enum settings_anonymous_responses { SETTINGS_ANONYMOUS_ALLOW, SETTINGS_ANONYMOUS_DENY };
 
-enum settings_without_token { SETTINGS_WITHOUT_TOKEN_GENERATE, SETTINGS_WITHOUT_TOKEN_REFUSE };
-
 enum settings_error_format { SETTINGS_ERRORS_PROBLEM, SETTINGS_ERRORS_JSON };
 
 struct settings {
@@ -312,8 +301,7 @@ struct settings {
 	struct settings_pattern *patterns; /* of their fields; settings_free() frees them */
 
 	struct {
-		int from;	 /* enum settings_accounts: where a caller's account comes from */
-		bool is_project; /* from: project, which keeps the accounts of `credential` */
+		int from; /* enum settings_accounts: where a caller's account comes from */
 		struct settings_jwt jwt;
 		struct settings_caller_headers header;
 		struct text_list credential_headers; /* empty: the usual carriers */
@@ -327,7 +315,6 @@ struct settings {
 	} auth;
 
 	struct {
-		bool required;	       /* a protected request without a token is refused */
 		struct str header;     /* the request header that holds it */
 		int64_t retention_ms;  /* how long a terminal operation is kept */
 		int64_t tombstones_ms; /* how long its token is remembered after that; 0: not */
@@ -386,10 +373,6 @@ struct settings {
 		int64_t drain_timeout_ms;  /* from SIGTERM until what still runs is left behind */
 	} limits;
 
-	struct {
-		struct str *methods; /* protected where no action matches */
-		size_t count;
-	} protect;
 	int undeclared;			/* enum settings_undeclared: writes that match no action */
 	bool protects_keyed;		/* `keyed`: RECORD, but not with an idempotency key */
 	int old_keys;			/* enum settings_old_keys */
@@ -399,10 +382,6 @@ struct settings {
 	struct route_list reads;	/* requests that only read, whatever their method */
 	struct route_list graphql;	/* GraphQL endpoints; their methods are empty */
 	struct route_list websockets;	/* tunnelled even where that bypasses rules; likewise */
-
-	int without_token; /* enum without_token */
-	int64_t repeat_window_ms;
-	bool has_keyless_actions; /* derived: an action turns repeat detection on for itself */
 
 	struct str store_url; /* may contain a password: never print it */
 	int64_t store_lease_ms;
@@ -430,11 +409,8 @@ struct settings {
 	} log;
 
 	struct {
-		int without_token; /* enum settings_without_token */
-		int64_t repeat_window_ms, wait_ms, timeout_ms, idle_ms;
-		bool has_repeat_window; /* the file sets it */
-		int confirm_with;	/* enum settings_confirm_with */
-		struct text_list call_ids, origins, request;
+		int64_t wait_ms, timeout_ms, idle_ms;
+		struct text_list origins, request;
 		struct settings_url resource;	     /* empty text: none */
 		struct settings_mcp_server *servers; /* see config/mcp.h */
 		size_t server_count;
@@ -443,15 +419,11 @@ struct settings {
 	} mcp;
 
 	struct {
-		const struct named_pattern *patterns; /* of --only */
-		size_t count;
-		bool has_keys; /* `unique` follows the rules for named writes, also if remembered */
-
 		/* See gate/server/stored_v1/former_accounts.h. */
 		const struct former_account *former;
 		size_t former_count;
 		const char *former_gap; /* why some are missing, and what to do; or NULL */
-	} named;			/* see config/named.h */
+	} named;
 
 	const struct known_keys *known_keys; /* see gate/known_keys.h; or NULL */
 
@@ -479,12 +451,6 @@ static inline bool settings_is_version_2(const struct settings *settings)
 static inline bool settings_has_proxy(const struct settings *settings)
 {
 	return settings->proxy.listen.text.len > 0;
-}
-
-/* Do the checks against hostile clients apply? Version 1 has them only with a proxy listener. */
-static inline bool settings_distrusts_clients(const struct settings *settings)
-{
-	return settings_is_version_2(settings) || settings_has_proxy(settings);
 }
 
 /* An upstream that `counterfoil run --profile` adds. */
@@ -582,9 +548,6 @@ const struct settings_upstream *settings_upstream(const struct settings *setting
 /* The declared action of that name; NULL when there is none. */
 const struct action *settings_action(const struct settings *settings, struct str name);
 
-/* Is a request's method one that `protect` lists? Methods compare with case. */
-bool settings_protects(const struct settings *settings, struct str method);
-
 /*
  * Is this numeric address ("10.0.0.7", "fe80::1", also "::ffff:10.0.0.7") one of
  * trusted_proxies?
@@ -612,7 +575,6 @@ bool settings_row_at(size_t index, struct settings_row *out_row);
 
 /* A commented configuration with every setting, which passes its own check. */
 void settings_write_example(FILE *out);
-void settings_write_example_version_2(FILE *out);
 
 /* The JSON Schema (draft 2020-12) of a configuration file, for editors. 0, FAIL_MEMORY. */
 int settings_write_schema(FILE *out);

@@ -5,14 +5,14 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* The version 2 file that a run names. It also applies to the run's MCP servers that it lists. */
+/* The file that a run names. It also applies to the run's MCP servers that it lists. */
 #define RUN_CONFIG_VARIABLE "COUNTERFOIL_RUN_CONFIG"
 
 /* What applies to `serve --upstream` without a file. */
 #define SETTINGS_BUILT_IN_SERVE                                                                    \
 	"version: 2\nundeclared: keyed\nclient_mode: auto\naccounts: {from: credential}\n"
 
-/* What to do in version 2 instead of using this setting or option. NULL: it still exists. */
+/* What to do instead of using this setting or option. NULL: it still exists. */
 const char *version_replacement(const char *name);
 
 /*

@@ -13,8 +13,7 @@
 static inline bool settings_needs_wrapper(const struct settings *settings,
 					  const struct settings_mcp_server *server)
 {
-	return settings_is_version_2(settings) && server->has_actions && !server->is_remote &&
-	       !server->command.count;
+	return server->has_actions && !server->is_remote && !server->command.count;
 }
 
 #endif

@@ -123,8 +123,7 @@ static bool is_mistakable(const struct settings *settings, const struct routed_r
 		if (other->forwards_invalid)
 			continue;
 		/* Neither has a rule to evade, nor a need for a key that the request would lose. */
-		if (action && action->is_lenient && other->is_lenient &&
-		    (!action->is_natural || (action->assumes_natural && other->is_natural)))
+		if (action && action->is_lenient && other->is_lenient && !action->is_natural)
 			continue;
 		if ((other->route.count == segments || other->route.base_count) &&
 		    reads_action_applies(settings, routed, other) &&

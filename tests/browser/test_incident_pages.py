@@ -38,7 +38,7 @@ def upstream():
 
 @pytest.fixture(scope='module')
 def gate(upstream, tmp_path_factory):
-    settings = ruled(upstream, ACTIONS, undeclared='protect', audit={'checkpoint_interval': '1s'})
+    settings = ruled(upstream, ACTIONS, audit={'checkpoint_interval': '1s'})
     running = Gate(tmp_path_factory.mktemp('gate'), None, settings).start()
 
     def fill(worker):

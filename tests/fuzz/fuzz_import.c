@@ -71,12 +71,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 	const struct import_rule rule = {
 		{STR("POST /*s by id"), "POST\0/*s\0", {.by = &part, .count = 1}},
 		STR("    unique: {by: [id]}\n")};
-	const struct import_options version_2 = {
-		.adds_base_path = true, .is_version_2 = true, .rules = &rule, .rule_count = 1};
+	const struct import_options with_rule = {.rules = &rule, .rule_count = 1};
 	struct str text = str_of((const char *)bytes, size);
 
 	try_import(text, NULL);
-	try_import(text, &version_2);
+	try_import(text, &with_rule);
 	try_description(text);
 	return 0;
 }

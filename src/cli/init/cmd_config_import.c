@@ -56,9 +56,7 @@ static int print_import(const struct command_call *call, const struct import_rul
 		.tag_count = list_values(call, IMPORT_TAG, tags),
 		.paths = paths,
 		.path_count = list_values(call, IMPORT_PATH, paths),
-		.adds_base_path = true,
 		.log = stderr,
-		.is_version_2 = true,
 		.rules = rules,
 		.rule_count = rule_count,
 	};

@@ -32,13 +32,8 @@ static bool has_rule(const struct settings *settings, const struct rewrite *rewr
 		if (action->tool.len ? str_equal(action->server, entry->server) : sees_http)
 			return true;
 	}
-	if (settings->undeclared == SETTINGS_UNDECLARED_DENY ||
-	    has_host_option(rewrite, entry, "--profile"))
-		return true;
-	return !settings_is_version_2(settings) &&
-	       (settings->undeclared == SETTINGS_UNDECLARED_PROTECT || rewrite->approve[0] ||
-		rewrite_option(entry, "--approve").len || rewrite_option(entry, "--only").len ||
-		rewrite_option(entry, "--guard").len);
+	return settings->undeclared == SETTINGS_UNDECLARED_DENY ||
+	       has_host_option(rewrite, entry, "--profile");
 }
 
 static const char *find_gap(const struct settings *settings, const struct rewrite *rewrite,

@@ -207,7 +207,7 @@ static int run_example(const struct command_call *call)
 	if (call->options[EXAMPLE_STARTER])
 		fputs(starter, stdout);
 	else
-		settings_write_example_version_2(stdout);
+		settings_write_example(stdout);
 	return EXIT_DONE;
 }
 

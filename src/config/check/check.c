@@ -205,16 +205,6 @@ static void check_master_key(struct reading *reading)
 			   "master_key has more than one source");
 }
 
-/* Settings from options have no line. */
-static bool is_file_empty(const struct reading *reading)
-{
-	const struct node *key = reading->root->first;
-
-	while (key && !key->place.line)
-		key = key->next;
-	return !key;
-}
-
 static void check_default_upstream(struct reading *reading)
 {
 	const struct node *upstreams = node_at(reading->root, "upstreams");
@@ -233,16 +223,10 @@ static void check_default_upstream(struct reading *reading)
 		is_for_run |= upstream_has_hosts(&reading->settings->upstreams[i]);
 	if (!has_route && (is_for_run || reading_uses_mcp(reading)))
 		return; /* a gateway for MCP or runs alone */
-	if (reading->root->place.line == 0)
-		report_add(reading->report, reading->root->place,
-			   "pass --config FILE; `counterfoil config example --version 2 --starter` "
-			   "prints one",
+	if (reading->settings->is_built_in)
+		report_add(reading->report, (struct place){.source = "--upstream"},
+			   "pass --config FILE; `counterfoil config example --starter` prints one",
 			   "no upstream is configured");
-	else if (is_file_empty(reading))
-		report_add(reading->report, reading->root->place,
-			   "`counterfoil config example --version 2 --starter` prints one to start "
-			   "from",
-			   "the file has no settings");
 	else
 		report_add(reading->report, find_place(reading, "upstreams"),
 			   "add upstreams: {default: {url: http://127.0.0.1:9000}}, which may "
@@ -308,7 +292,6 @@ static bool has_pem_certificates(BIO *file)
 	return is_valid && ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
 }
 
-/* Version 1 only warns, because the rest of such a file has always worked. */
 static void look_at_roots(struct reading *reading, const char *path, struct str name)
 {
 	static const char what[] = "%s is %s, which is empty, damaged or not certificates in PEM";
@@ -324,10 +307,8 @@ static void look_at_roots(struct reading *reading, const char *path, struct str 
 	if (name.len)
 		ERR_clear_error();
 	look_at(reading, path, name);
-	if (is_unusable && settings_is_version_2(reading->settings))
+	if (is_unusable)
 		report_add(reading->report, find_place(reading, path), fix, what, path, name.at);
-	else if (is_unusable)
-		reading_warn(reading, find_place(reading, path), fix, what, path, name.at);
 }
 
 static void check_files(struct reading *reading)

@@ -54,24 +54,6 @@ const struct node *credential_owner(const struct settings *settings, const struc
 	return NULL;
 }
 
-/* Can a request for one of the hosts of `other` end up at `own`, which does not have that host? */
-static bool is_reached_through(const struct settings *settings, const struct settings_upstream *own,
-			       const struct settings_upstream *other)
-{
-	struct host hosts[UPSTREAM_HOSTS_PER_ENTRY] = {host_of_url(&own->url)};
-	bool shares_routes = settings_has_proxy(settings) && upstream_below(own, other).len;
-
-	for (size_t i = 0; str_equal(own->url.text, other->url.text) && i < settings->action_count;
-	     i++)
-		shares_routes |= &settings->upstreams[settings->actions[i].upstream] == own;
-	for (size_t i = 0; i == 0 || (shares_routes && upstream_hosts_at(other, i - 1, hosts));
-	     i++) {
-		if (upstream_intercepts(other, hosts) && !upstream_intercepts(own, hosts))
-			return true;
-	}
-	return false;
-}
-
 static void check_neighbours(struct reading *reading, const struct settings_upstream *own)
 {
 	const struct settings *settings = reading->settings;
@@ -81,14 +63,6 @@ static void check_neighbours(struct reading *reading, const struct settings_upst
 	for (size_t i = 0; key && i < settings->upstream_count; i++) {
 		const struct settings_upstream *other = &settings->upstreams[i];
 
-		if (has_credential && !settings_is_version_2(settings) &&
-		    is_reached_through(settings, own, other))
-			reading_warn(
-				reading, key->place,
-				"merge the two, or use `version: 2`, which refuses such requests",
-				"the upstream %s lends its credential to requests for the hosts of "
-				"%s",
-				own->name.at, other->name.at);
 		if (!has_credential && own->accounts.is_restricted && !other->accounts.is_given &&
 		    str_equal(own->url.text, other->url.text))
 			reading_warn(reading, key->place, "set `accounts` on both",
@@ -101,25 +75,18 @@ static void check_neighbours(struct reading *reading, const struct settings_upst
 void check_access_lists(struct reading *reading)
 {
 	const struct settings *settings = reading->settings;
-	size_t count = settings->upstream_count + settings->mcp.server_count, owners = 0;
+	size_t count = settings->upstream_count + settings->mcp.server_count;
 
-	for (size_t i = 0; i < count; i++)
-		owners += credential_owner(settings, reading->root, i) != NULL;
 	for (size_t i = 0; i < count; i++) {
 		const struct settings_upstream *upstream = &settings->upstreams[i];
 		const struct node *key = credential_owner(settings, reading->root, i);
 		const char *kind = i < settings->upstream_count ? "upstream" : "server";
 		bool is_open = key && !node_at(key->value, "accounts");
 
-		if (is_open && settings_is_version_2(settings))
+		if (is_open)
 			report_add(reading->report, key->place, LIST_THEM,
 				   "the %s %s has a stored credential, so it needs `accounts`",
 				   kind, key->text.at);
-		else if (is_open && owners > 1)
-			reading_warn(reading, key->place, LIST_THEM,
-				     "the file has several stored credentials, and every account "
-				     "can use that of the %s %s",
-				     kind, key->text.at);
 		if (upstream->accounts.names.count &&
 		    settings->accounts.from == SETTINGS_ACCOUNTS_CREDENTIAL)
 			reading_warn(reading, check_place(reading, "accounts"),

@@ -228,13 +228,6 @@ int check_accounts(struct reading *reading)
 		check_way(reading, SETTINGS_ACCOUNTS_JWT, (const char *[]){"accounts.jwt.require"},
 			  1);
 	check_header(reading);
-	if (reading->settings->accounts.credential_headers.count &&
-	    !settings_is_version_2(reading->settings) &&
-	    reading->settings->accounts.from != SETTINGS_ACCOUNTS_CREDENTIAL)
-		report_add(reading->report, check_place(reading, "accounts.credential_headers"),
-			   "remove it, or use accounts.from: credential",
-			   "accounts.credential_headers has no effect with accounts.from: %s",
-			   ways[reading->settings->accounts.from]);
 	if (reading->settings->accounts.from != SETTINGS_ACCOUNTS_JWT)
 		return 0;
 	look_at_source(reading);

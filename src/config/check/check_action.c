@@ -165,12 +165,9 @@ static void check_token(struct reading *reading, struct action_draft *draft)
 	const struct action *action = &draft->action;
 
 	if (action->is_natural && draft_gives(draft, "token")) {
-		const char *natural = action->assumes_natural ? "assume_natural" : "natural";
-
-		report_add(reading->report, draft_place(draft, natural), "remove one of them",
-			   "%s: true cannot be combined with token, because a natural action needs "
-			   "no idempotency key",
-			   natural);
+		report_add(reading->report, draft_place(draft, "natural"), "remove one of them",
+			   "natural: true cannot be combined with token, because a natural action "
+			   "needs no idempotency key");
 		return;
 	}
 	if (draft_is_refused(draft, "token.from") || draft_is_refused(draft, "token"))
@@ -314,14 +311,12 @@ static bool may_forward_invalid(const struct reading *reading, const struct acti
 	static const char *const rules[] = {
 		"unique", "lock",     "budget",	 "opens_budget",   "lookup", "job",
 		"inbox",  "approval", "headers", "succeeded_when", "tool",   "caps"};
-	const struct action *action = &draft->action;
 
 	for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++) {
 		if (draft_gives(draft, rules[i]))
 			return false;
 	}
 	return draft->if_invalid == DRAFT_INVALID_FORWARD && draft->rules.dispatch == DRAFT_SYNC &&
-	       action->without_token != WITHOUT_TOKEN_REFUSE &&
 	       reading->settings->undeclared != SETTINGS_UNDECLARED_DENY;
 }
 
@@ -334,7 +329,6 @@ static void put_together(struct action_draft *draft)
 	action->has_fields = draft_gives(draft, "fields");
 	action->keeps_unknown = draft->unknown_fields == DRAFT_KEEP;
 	action->is_token_scoped = draft->token_scope == DRAFT_PER_ACTION;
-	action->is_natural |= action->assumes_natural;
 	action->has_rules = has_rules(draft);
 	/* A rule holds only if the gateway and the upstream read the same values. */
 	if (action->has_rules)

@@ -188,29 +188,6 @@ static void put_condition(const struct when_draft *draft, const struct rule_part
 	};
 }
 
-/* In version 1, leaving a field out skips its conditions, unless one of them tests for null. */
-static void warn_if_optional(const struct naming *naming)
-{
-	const struct when_list *list = &naming->draft->rules.when;
-	char shown[QUOTE_SIZE];
-
-	if (!naming->field || (naming->is_sure && !naming->field->is_nullable))
-		return;
-	for (const struct when_draft *it = list->conditions; it < list->conditions + list->count;
-	     it++) {
-		for (size_t i = 0; !it->is_wrong && i < it->in.count; i++) {
-			if (str_equal(it->field, naming->name) &&
-			    it->in.values[i]->type == JSON_NULL)
-				return;
-		}
-	}
-	reading_warn(naming->reading, naming->place,
-		     "make the field required and not nullable, give it a default, or use "
-		     "`version: 2`, which then asks for approval",
-		     "%s is sent without approval if `%s` is missing or null",
-		     naming->draft->action.name.at, quote(shown, naming->name));
-}
-
 /* 0 or FAIL_MEMORY; wrong ones are reported. */
 static int check_condition(struct reading *reading, const struct action_draft *draft,
 			   struct when_draft *when, struct rule_approval_condition *out)
@@ -241,9 +218,7 @@ static int check_condition(struct reading *reading, const struct action_draft *d
 	else
 		check_matches(&asking);
 	put_condition(when, &naming.part, out);
-	out->holds_if_missing = settings_is_version_2(reading->settings);
-	if (!out->holds_if_missing)
-		warn_if_optional(&naming);
+	out->holds_if_missing = true;
 	return 0;
 }
 

@@ -251,7 +251,7 @@ static void warn_of_default_unit(struct checking *checking)
 	struct str name = checking->field->name;
 
 	if (checking->field->type == FIELD_MONEY && !is_given(checking, "unit") &&
-	    !map->is_inherited && settings_is_version_2(checking->reading->settings))
+	    !map->is_inherited)
 		reading_warn_to(
 			WARN_WRAPPER, checking->reading, map->place,
 			"add `unit: minor` if the API takes cents, or else `unit: major`",

@@ -167,7 +167,7 @@ static void check_pointer(const struct asking *asking, struct str pointer)
 	check_field_name(asking, field);
 }
 
-/* Version 2 advises `unique` first, because `fields` would reject some of today's requests. */
+/* Advises `unique` first, because `fields` would reject some of today's requests. */
 static void complain_without_fields(const struct asking *asking, struct str name)
 {
 	char fix[QUOTE_SIZE + 128], shown[QUOTE_SIZE];
@@ -183,7 +183,7 @@ static void complain_without_fields(const struct asking *asking, struct str name
 		 "uses {%s}, which is not declared", shown);
 }
 
-/* In version 2, these need not be in `fields`. */
+/* These need not be in `fields`. */
 static const struct rule_part *key_part(const struct action *action, struct str name)
 {
 	for (size_t i = 0; action->contract == CONTRACT_BUSINESS_KEY && i < action->unique.count;
@@ -229,8 +229,7 @@ static void check_name(const struct asking *asking, struct str name)
 			 quote(shown, name));
 	else if (field)
 		check_field_name(asking, field);
-	else if (!is_declared && !asking->is_job && !action->has_fields &&
-		 settings_is_version_2(asking->reading->settings))
+	else if (!is_declared && !asking->is_job && !action->has_fields)
 		complain_without_fields(asking, name);
 	else if (value_is_pointer(name) && (action->has_fields || !is_declared))
 		check_pointer(asking, name);

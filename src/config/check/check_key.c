@@ -1,5 +1,5 @@
 /*
- * Resolves the key and may_differ of an action in a version 2 file.
+ * Resolves the key and may_differ of an action.
  *
  * Whatever would make two attempts of one write get different keys is an error.
  */
@@ -108,8 +108,6 @@ int check_key(struct reading *reading, struct action_draft *draft)
 	struct action *action = &draft->action;
 	struct rule_unique *unique = &action->unique;
 
-	if (!settings_is_version_2(reading->settings))
-		return 0;
 	if (!draft_gives(draft, "unique") || draft_gives(draft, "inbox")) {
 		action->contract = CONTRACT_IDEMPOTENCY_KEY;
 		action->is_key_optional = action->profile_digest.len && !adds_rule(draft);
@@ -287,8 +285,7 @@ int declare_key_fields(struct reading *reading, struct action_draft *draft)
 {
 	struct action *action = &draft->action;
 
-	if (!settings_is_version_2(reading->settings) ||
-	    (action->has_fields && !action->keeps_unknown))
+	if (action->has_fields && !action->keeps_unknown)
 		return 0;
 	if (action->downstream_key.field.len && !action->has_fields) {
 		/* An empty list, because NULL would mean that the fields are invalid. */
@@ -344,8 +341,7 @@ void check_task_probe(struct reading *reading, const struct action_draft *draft)
 
 bool naming_is_header(const struct naming *naming)
 {
-	return settings_is_version_2(naming->reading->settings) &&
-	       !draft_gives(naming->draft, "inbox") &&
+	return !draft_gives(naming->draft, "inbox") &&
 	       str_starts_with(str_from(naming->key), STR("unique.")) &&
 	       str_starts_with_nocase(naming->name, STR(HEADER_PREFIX));
 }

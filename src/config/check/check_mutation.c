@@ -82,8 +82,6 @@ int check_mutation(struct reading *reading, struct action_draft *draft)
 			   quote(shown, action->mutation));
 	reject_settings(reading, draft, excluded, sizeof(excluded) / sizeof(excluded[0]),
 			"mutation");
-	if (!settings_is_version_2(settings)) /* which has `edits` for that */
-		reject_settings(reading, draft, (const char *const[]){"natural"}, 1, "mutation");
 	if (!action->method.len || action->upstream >= settings->upstream_count)
 		return 0;
 	if (!str_equal(action->method, STR("POST")))

@@ -31,7 +31,7 @@ static void take_field(struct naming *naming, const struct action_field *field)
 			  (field->is_required || (field->default_value && !field->is_nullable));
 }
 
-/* A named write's key is read from the request itself, which is refused if it lacks the field. */
+/* A business key is read from the request itself, which is refused if it lacks the field. */
 static bool is_open_key(const struct naming *naming)
 {
 	const struct action *action = &naming->draft->action;
@@ -44,13 +44,6 @@ static bool is_open_key(const struct naming *naming)
 		      : !action->has_fields || action->keeps_unknown;
 }
 
-static bool may_be_undeclared(const struct naming *naming)
-{
-	const struct settings *settings = naming->reading->settings;
-
-	return (settings->named.has_keys || settings_is_version_2(settings)) && is_open_key(naming);
-}
-
 /* Along a pointer. False, and reported: it does not lead to a declared field. */
 static bool follow_pointer(struct naming *naming)
 {
@@ -61,7 +54,7 @@ static bool follow_pointer(struct naming *naming)
 	do {
 		const struct action_field *field = action_field_enter(fields, count, &rest);
 
-		if (!field && may_be_undeclared(naming))
+		if (!field && is_open_key(naming))
 			break;
 		if (!field) {
 			naming_complain(naming, "declare every field along the pointer",
@@ -136,7 +129,7 @@ static int find_part(struct naming *naming)
 	}
 	if (route_parameter(&action->route, naming->name, &naming->part.parameter))
 		return 0;
-	if (may_be_undeclared(naming)) {
+	if (is_open_key(naming)) {
 		naming->part.pointer =
 			payload_pointer(naming->name, &naming->reading->settings->mem);
 		return naming->part.pointer.at ? 0 : fail(FAIL_MEMORY);

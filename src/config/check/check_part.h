@@ -47,7 +47,7 @@ int check_caps(struct reading *reading, struct action_draft *draft);
 /* After the action's other rules, including what its upstream and profile supply. */
 void check_finish(struct reading *reading, const struct action_draft *draft);
 
-/* Declares the fields that a version 2 summary, lock or downstream_key needs. 0, FAIL_MEMORY. */
+/* Declares the fields that a summary, lock or downstream_key needs. 0, FAIL_MEMORY. */
 int declare_key_fields(struct reading *reading, struct action_draft *draft);
 
 /* Warns of a probe that cannot tell one task's write from another's. After check_inquiry(). */

@@ -182,14 +182,8 @@ void check_proxy(struct reading *reading)
 {
 	const struct settings *settings = reading->settings;
 
-	if (!settings_has_proxy(settings)) {
-		if (settings->proxy.tunnel.count && !check_gives(reading, "proxy.listen") &&
-		    !settings_is_version_2(settings))
-			report_add(reading->report, check_place(reading, "proxy.tunnel"),
-				   "set proxy.listen, such as 127.0.0.1:8082",
-				   "proxy.tunnel has no effect without a proxy listener");
+	if (!settings_has_proxy(settings))
 		return;
-	}
 	check_listener(reading);
 	for (size_t i = 0; i < settings->upstream_count; i++)
 		check_upstream_use(reading, &settings->upstreams[i]);

@@ -488,9 +488,7 @@ static bool is_at_odds(struct reading *reading, const struct action_draft *draft
 			continue;
 		is_odd = true;
 		report_add(reading->report, draft_place(draft, rule),
-			   draft->action.assumes_natural
-				   ? "remove either this setting or assume_natural: true"
-				   : "remove either this setting or natural: true",
+			   "remove either this setting or natural: true",
 			   "a natural action can be sent repeatedly without an idempotency key, so "
 			   "it cannot use %s",
 			   is_outbox && strcmp(rule, "dispatch") == 0 ? "dispatch: outbox" : rule);

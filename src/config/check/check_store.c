@@ -52,8 +52,5 @@ void check_store(struct reading *reading)
 			   "a PostgreSQL store needs a master_key that all gateways share");
 	hasher_init(&hasher);
 	hash_shared(&hasher, reading->root, true);
-	/* In version 1 it changes rules, unlike its address. */
-	if (settings_has_proxy(settings) && !settings_is_version_2(settings))
-		hasher_add_part(&hasher, STR("proxy"));
 	hasher_end(&hasher, &settings->shared_digest);
 }

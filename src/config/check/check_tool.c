@@ -15,10 +15,7 @@ static const char *const http_only[] = {"route",
 					"token",
 					"headers",
 					"natural",
-					"assume_natural",
 					"client_mode",
-					"without_token",
-					"repeatable",
 					"statuses",
 					"not_sent_when",
 					"rejects_repeat",
@@ -216,9 +213,6 @@ int check_tool(struct reading *reading, struct action_draft *draft)
 	struct action *action = &draft->action;
 	int r = 0;
 
-	action->has_repeat_window = draft_gives(draft, "repeat_window");
-	reading->settings->has_keyless_actions |= action->without_token == WITHOUT_TOKEN_GENERATE ||
-						  action->without_token == WITHOUT_TOKEN_OBSERVE;
 	if (!draft_gives(draft, "tool")) {
 		reject(reading, draft, tool_only, "applies only to an action with tool");
 		reject_rpc_errors(reading, draft, "failed_when", &action->response.failed_when);

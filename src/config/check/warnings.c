@@ -5,8 +5,6 @@
 
 #include "base/err.h"
 #include "config/hosts.h"
-#include "config/mcp.h"
-#include "config/named.h"
 #include "config/project.h"
 
 #include <stdarg.h>
@@ -54,8 +52,7 @@ static void warn_of_hosts(struct reading *reading, const struct settings_upstrea
 	const struct host own = host_of_url(&upstream->url);
 	char text[HOST_TEXT_SIZE];
 
-	if (hosts && own.port && settings_is_version_2(reading->settings) &&
-	    !settings_intercepts(reading->settings, &own))
+	if (hosts && own.port && !settings_intercepts(reading->settings, &own))
 		reading_warn_to(
 			WARN_RUN, reading, hosts->place,
 			"add it to `hosts`, or remove `hosts` if programs call only the url",
@@ -79,12 +76,6 @@ static void warn_of_upstream(struct reading *reading, const struct settings_upst
 			"who "
 			"can reach the gateway can use that credential",
 			upstream->name.at);
-	if (node_at(map, "creates") && !upstream->profile.len && !upstream->edits.count &&
-	    reading->settings->undeclared == SETTINGS_UNDECLARED_RECORD &&
-	    !settings_is_version_2(reading->settings) && !settings_has_proxy(reading->settings))
-		reading_warn(reading, node_at(map, "creates")->place,
-			     "declare an action for each of these writes",
-			     "creates has no effect with `undeclared: record`");
 	if (reading->settings->protects_keyed && node_at(map, "same_user") && upstream->same_user &&
 	    reading->settings->accounts.from == SETTINGS_ACCOUNTS_CREDENTIAL)
 		reading_warn(reading, node_at(map, "same_user")->place,
@@ -99,36 +90,6 @@ static void warn_of_upstream(struct reading *reading, const struct settings_upst
 			"upstream %s is assumed to remember idempotency keys for 24h, and a resend "
 			"can execute twice if it deletes them sooner",
 			upstream->name.at);
-}
-
-/* Version 1 settings that an action's writes do not follow at every entrance. */
-static void warn_of_named_write(struct reading *reading, const struct action *action)
-{
-	const struct settings *settings = reading->settings;
-	const struct settings_mcp_server *server = settings_mcp_server(settings, action->server);
-	size_t index = server && server->is_remote ? server->upstream : action->upstream;
-	const struct settings_upstream *upstream = &settings->upstreams[index];
-	const struct host first = host_of_url(upstream_first_url(upstream));
-	const struct node *map = node_at(node_at(reading->root, "upstreams"), upstream->name.at);
-
-	if (node_at(map, "moved_from") && !action->unique.count && action_may_be_named(action))
-		reading_warn(reading, node_at(map, "moved_from")->place,
-			     "let its tasks finish before the move",
-			     "moved_from has no effect on %s under `run` or on the proxy listener: "
-			     "it has no business key, so a task sends it again",
-			     action->name.at);
-	if (node_at(map, "moved_from") && action->unique.count &&
-	    !settings_names_action(settings, action) && upstream_lists_host(upstream, &first))
-		reading_warn(reading, node_at(map, "moved_from")->place,
-			     "have the program call the new url",
-			     "moved_from gives no earlier result of %s to a run that still calls "
-			     "the old host: it gets 409",
-			     action->name.at);
-	if (node_at(map, "base_paths") && !upstream->profile.len && action->unique.count &&
-	    settings_names_action(settings, action))
-		reading_warn(reading, node_at(map, "base_paths")->place,
-			     "send a write and its retries to one base path",
-			     "for %s, each base path has its own business keys", action->name.at);
 }
 
 static void warn_of_scope(struct reading *reading, const struct action_draft *draft,
@@ -156,13 +117,9 @@ static void warn_of_action(struct reading *reading, const struct action_draft *d
 		reading_warn(reading, draft->key->place, "rename the action",
 			     "%s is not offered over MCP, because its tool name collides with %s",
 			     action->name.at, other);
-	if (!reading->settings->accounts.is_project && action->contract != CONTRACT_BUSINESS_KEY)
+	if (action->contract != CONTRACT_BUSINESS_KEY)
 		warn_of_scope(reading, draft, "unique", scope_fix);
-	if (!settings_is_version_2(reading->settings) && !action->is_inherited &&
-	    action->upstream < reading->settings->upstream_count)
-		warn_of_named_write(reading, action);
-	if (settings_is_version_2(reading->settings) && draft->tool.len &&
-	    !rule_has_unique(&action->unique))
+	if (draft->tool.len && !rule_has_unique(&action->unique))
 		reading_warn(
 			reading, draft->key->place,
 			"add unique: {per: content}, or unique: {by: [FIELD]} if the call has an "

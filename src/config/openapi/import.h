@@ -2,14 +2,12 @@
  * Actions from the description of an API.
  *
  * A Swagger 2.0 or OpenAPI 3 document, YAML or JSON, becomes a configuration with an action for
- * each operation that writes. What the document cannot say, because a person must decide it,
- * stands there as a comment. What is printed passes `config check`: every action is checked by
- * itself before it is taken, and what does not pass is taken with fewer rules.
+ * each write that a rule names. What is printed passes `config check`.
  */
 #ifndef CONFIG_IMPORT_H
 #define CONFIG_IMPORT_H
 
-#include "config/named.h"
+#include "config/named_pattern.h"
 #include "config/settings.h"
 
 enum { IMPORT_FILE_MAX = 64 * 1024 * 1024 }; /* bytes, including referenced files */
@@ -28,18 +26,17 @@ struct import_options {
 	const char *const *tags;
 	const char *const *paths; /* prefixes of whole segments, or shell patterns */
 	size_t tag_count, path_count;
-	bool adds_base_path; /* to the routes, if the server URL has no usable host */
-	FILE *log;	     /* receives omissions, warnings and counts; or NULL */
+	FILE *log; /* receives omissions, warnings and counts; or NULL */
 
-	bool is_version_2; /* only the selected writes that a rule names become actions */
-	const struct import_rule *rules;
+	const struct import_rule
+		*rules; /* only the selected writes that they name become actions */
 	size_t rule_count;
 };
 
 /*
  * Append the configuration to `out`, whose maximum is at least SETTINGS_FILE_MAX. `options` may be
  * NULL. Blocks; any thread.
- *   0               at least one write was imported or, in version 2, found
+ *   0               at least one write was found
  *   SETTINGS_WRONG  the report says why not
  *   FAIL_MEMORY
  */

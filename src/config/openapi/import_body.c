@@ -1,8 +1,7 @@
 /*
  * The request body of an operation, from OpenAPI 3's requestBody or Swagger 2's parameters.
  *
- * An action has one set of fields, so a body is validated only if all its JSON and form media
- * types share a schema.
+ * A body has a known schema only if all its JSON and form media types share it.
  */
 #include "config/openapi/import_parts.h"
 
@@ -35,35 +34,24 @@ static bool is_json(struct str type)
 }
 
 static void add_media_type(struct import *import, struct import_body *body, struct str name,
-			   const struct node *schema, const struct node *encoding)
+			   const struct node *schema)
 {
 	struct str type = str_trim(str_of(name.at, str_find(name, ';')));
 	bool is_form = str_equal_nocase(type, STR("application/x-www-form-urlencoded"));
 	bool is_any = str_equal(type, STR("*/*")) || str_equal_nocase(type, STR("application/*"));
 	size_t budget = COMPARISONS_MAX;
 	struct schema_view view;
-	struct str schema_type;
 
-	body->is_declared = true;
-	body->has_other_types |= !is_form && !is_json(type);
 	if (!is_form && !is_any && !is_json(type))
 		return;
 	import->visits = 0;
 	import_view(import, schema, NULL, &view);
-	schema_type = view_type(import, &view);
-	body->has_other_types |= view.is_nullable || !str_equal(schema_type, STR("object"));
-	if (!is_form && str_equal(schema_type, STR("array")))
+	if (!is_form && str_equal(view_type(import, &view), STR("array")))
 		return;
-	body->has_other_types |= text_contains_nocase(type, STR("json-patch"));
-	body->is_merge_patch |= text_contains_nocase(type, STR("merge-patch"));
 	body->has_conflict |=
 		!schema || (body->schema && !are_equal(body->schema, schema, 0, &budget));
 	if (schema)
 		body->schema = schema;
-	if (is_form) {
-		body->is_form = true;
-		body->encoding = encoding;
-	}
 }
 
 static void add_member(struct import *import, struct node *map, struct str name,
@@ -80,7 +68,7 @@ static void add_member(struct import *import, struct node *map, struct str name,
 
 /* The schema that Swagger's formData parameters amount to. Each is the schema of its own value. */
 struct form_schema {
-	struct node object, type, properties, required;
+	struct node object, type, properties;
 };
 
 static struct form_schema *new_form_schema(struct import *import)
@@ -91,11 +79,9 @@ static struct form_schema *new_form_schema(struct import *import)
 	if (!form)
 		return NULL;
 	form->object.kind = form->properties.kind = NODE_MAP;
-	form->required.kind = NODE_LIST;
 	form->type.text = STR("object");
 	add_member(import, &form->object, STR("type"), &form->type);
 	add_member(import, &form->object, STR("properties"), &form->properties);
-	add_member(import, &form->object, STR("required"), &form->required);
 	return form;
 }
 
@@ -127,8 +113,6 @@ static void read_parameters(struct import *import, const struct node *owner,
 		    node_key(&form->properties, name))
 			continue;
 		add_member(import, &form->properties, name, parameter);
-		if (import_flag(parameter, "required"))
-			add_member(import, &form->required, name, NULL);
 	}
 }
 
@@ -147,58 +131,24 @@ static void read_swagger_body(struct import *import, const struct import_write *
 	if (!parameter && form->properties.count == 0)
 		return;
 	schema = parameter ? node_at(parameter, "schema") : &form->object;
-	body->is_optional = parameter ? !import_flag(parameter, "required") : !form->required.count;
 	if (!type)
-		add_media_type(import, body, STR("*/*"), schema, NULL);
+		add_media_type(import, body, STR("*/*"), schema);
 	for (; type; type = type->next)
-		add_media_type(import, body, type->text, schema, NULL);
-	/* Documents often leave the form types out of `consumes`. */
-	if (!parameter && !body->is_form)
-		body->is_form = body->has_other_types = true;
+		add_media_type(import, body, type->text, schema);
 }
 
 struct import_body import_body(struct import *import, const struct import_write *write)
 {
 	const struct node *request = import_get(import, write->node, "requestBody");
 	const struct node *content = import_get(import, request, "content");
-	struct import_body body = {.is_optional = !import_flag(request, "required")};
+	struct import_body body = {0};
 
 	if (import->is_swagger)
 		read_swagger_body(import, write, &body);
 	for (const struct node *key = import_keys(content); key; key = key->next) {
 		const struct node *media = import_resolve(import, key->value);
 
-		add_media_type(import, &body, key->text, node_at(media, "schema"),
-			       import_get(import, media, "encoding"));
+		add_media_type(import, &body, key->text, node_at(media, "schema"));
 	}
 	return body;
-}
-
-static bool is_scalar_type(struct str type)
-{
-	return str_equal(type, STR("string")) || str_equal(type, STR("integer")) ||
-	       str_equal(type, STR("number")) || str_equal(type, STR("boolean"));
-}
-
-bool import_is_form_readable(struct import *import, struct str name, const struct schema_view *view)
-{
-	const struct node *key = node_key(import->body->encoding, name);
-	const struct node *encoding = key ? key->value : NULL;
-	const struct node *style = node_at(encoding, "style");
-	struct str type = view_type(import, view);
-	struct schema_view items;
-
-	if (node_at(encoding, "contentType"))
-		return false;
-	if (is_scalar_type(type) || node_is(style, "deepObject"))
-		return true;
-	if (!str_equal(type, STR("array")))
-		return false;
-	import_view(import, view_get(import, view, "items"), NULL, &items);
-	if (!is_scalar_type(view_type(import, &items)))
-		return false;
-	if (import->is_swagger)
-		return node_is(view_get(import, view, "collectionFormat"), "multi");
-	return node_at(encoding, "explode") ? import_flag(encoding, "explode")
-					    : !style || node_is(style, "form");
 }

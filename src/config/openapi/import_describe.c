@@ -221,7 +221,7 @@ int import_describe_writes(const struct str *text, const char *name,
 			   const struct import_visitor *visitor, struct settings_report *report)
 {
 	struct import_files files;
-	struct import import = {.files = &files, .report = report, .options.is_version_2 = true};
+	struct import import = {.files = &files, .report = report};
 	int r;
 
 	import_files_init(&files);

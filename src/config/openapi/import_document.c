@@ -104,30 +104,12 @@ bool import_flag(const struct node *map, const char *key)
 	return value && yaml_keyword(value->text, true) == JSON_TRUE;
 }
 
-static bool allows_null(const struct import *import, const struct node *schema)
-{
-	for (const struct node *item = import_items(import, schema, "type"); item;
-	     item = item->next) {
-		if (node_is(item, "null"))
-			return true;
-	}
-	for (const struct node *item = import_items(import, schema, "enum"); item;
-	     item = item->next) {
-		if (node_is_null(item))
-			return true;
-	}
-	return import_flag(schema, "nullable") || import_flag(schema, "x-nullable") ||
-	       import_flag(schema, "allowEmptyValue") || node_is_null(node_at(schema, "default"));
-}
-
-/* Versions disagree on the siblings of $ref, so only those that allow more are applied. */
-static void add_allowances(const struct import *import, const struct node *schema,
+/* Versions disagree on the siblings of $ref, so only `readOnly` is applied. */
+static void note_read_only(const struct import *import, const struct node *schema,
 			   struct schema_view *view)
 {
 	for (int i = 0; schema && i <= IMPORT_REFS_MAX; i++) {
-		view->is_nullable |= allows_null(import, schema);
 		view->is_read_only |= import_flag(schema, "readOnly");
-		view->is_default_overridden |= reference_of(schema) && node_at(schema, "default");
 		schema = import_target(import, schema);
 	}
 }
@@ -147,10 +129,8 @@ static void add_choice(struct import *import, const struct node *list, struct sc
 	if (!list || list->kind != NODE_LIST)
 		return;
 	for (const struct node *item = list->first; item; item = item->next) {
-		if (is_null_schema(import, item)) {
-			view->is_nullable = true;
+		if (is_null_schema(import, item))
 			continue;
-		}
 		view->is_one_of = view->is_one_of || only;
 		only = item;
 	}
@@ -162,7 +142,7 @@ static void add_part(struct import *import, const struct node *schema, struct sc
 {
 	const struct node *node = import_resolve(import, schema), *all;
 
-	add_allowances(import, schema, view);
+	note_read_only(import, schema, view);
 	if (!node || node->kind != NODE_MAP) {
 		view->is_foreign = view->is_foreign || !node;
 		return;
@@ -207,21 +187,6 @@ const struct node *view_get(const struct import *import, const struct schema_vie
 			return value;
 	}
 	return NULL;
-}
-
-bool view_requires(const struct schema_view *view, struct str name)
-{
-	for (size_t i = 0; i < view->count; i++) {
-		const struct node *list = value_of(view->parts[i], STR("required"));
-
-		if (!list || list->kind != NODE_LIST)
-			continue;
-		for (const struct node *item = list->first; item; item = item->next) {
-			if (item->kind == NODE_SCALAR && str_equal(item->text, name))
-				return true;
-		}
-	}
-	return false;
 }
 
 struct str view_type(const struct import *import, const struct schema_view *view)

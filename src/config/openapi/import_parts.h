@@ -1,6 +1,6 @@
 /*
  * The parts of an import, for each other's use: documents (references, schemas as one view),
- * patterns, and the writing of fields.
+ * writes and their bodies.
  */
 #ifndef CONFIG_IMPORT_PARTS_H
 #define CONFIG_IMPORT_PARTS_H
@@ -18,30 +18,15 @@ enum {
 	IMPORT_ROUTE_MAX = 2048,
 };
 
-/* How much of a schema is written: less is tried when more does not pass the check. */
-enum import_rules {
-	IMPORT_ALL,
-	IMPORT_NO_DEFAULTS,
-	IMPORT_TYPES, /* no defaults, enums, patterns and bounds */
-};
-
-struct import_detail {
-	enum import_rules rules;
-	int depth;	   /* levels of fields; 0: any body */
-	bool has_comments; /* descriptions and review hints */
-};
-
 /* One schema: itself, and what allOf merges into it. */
 struct schema_view {
 	const struct node *parts[IMPORT_PARTS_MAX];
 	size_t count;
-	bool is_cyclic;		    /* it lies inside itself */
-	bool is_foreign;	    /* a reference cannot be resolved */
-	bool is_cut;		    /* more parts than there is room for */
-	bool is_one_of;		    /* oneOf or anyOf with several members */
-	bool is_nullable;	    /* null is one of its values */
-	bool is_read_only;	    /* also if only a sibling of its $ref says so */
-	bool is_default_overridden; /* by a sibling of its $ref */
+	bool is_cyclic;	   /* it lies inside itself */
+	bool is_foreign;   /* a reference cannot be resolved */
+	bool is_cut;	   /* more parts than there is room for */
+	bool is_one_of;	   /* oneOf or anyOf with several members */
+	bool is_read_only; /* also if only a sibling of its $ref says so */
 };
 
 /* The schemas from the outermost to this one, so that cycles are seen. */
@@ -51,11 +36,8 @@ struct schema_path {
 };
 
 struct import_body {
-	const struct node *schema;   /* of its JSON objects and forms; or NULL */
-	const struct node *encoding; /* of the form's properties; or NULL */
-	bool is_declared, is_optional, is_form, is_merge_patch;
-	bool has_other_types; /* it need not be a JSON object or a form */
-	bool has_conflict;    /* `schema` does not hold for every media type */
+	const struct node *schema; /* of its JSON objects and forms; or NULL */
+	bool has_conflict;	   /* `schema` does not hold for every media type */
 };
 
 /* One write operation of the document. */
@@ -63,18 +45,13 @@ struct import_write {
 	struct import_write *next;
 	const char *error; /* why it cannot be imported; or NULL */
 	struct str method;
-	bool is_selected, has_action, has_fields;
-	bool is_graphql; /* listed in `graphql`, so it has no fields */
-	bool is_shared;	 /* its action also receives another operation's requests */
+	bool is_selected;
 	struct route route;
 	const struct import_write *shares; /* the write whose action receives its requests */
-	const struct import_rule *rule;	   /* in version 2; or NULL */
+	const struct import_rule *rule;	   /* that names it; or NULL */
 	const struct node *path;	   /* its key */
 	const struct node *item;	   /* the path's methods */
 	const struct node *node;
-	struct import_body body;
-	struct import_detail detail;
-	size_t size; /* of its action */
 	unsigned name_number;
 	char name[IMPORT_NAME_MAX + 1];
 };
@@ -90,14 +67,8 @@ struct import {
 	struct str server_path; /* of `server` */
 	struct import_write *writes, *last_write;
 	size_t write_count, action_count;
-
-	/* The action that is being written */
-	struct buf *out;
-	const struct import_body *body;
-	struct import_detail detail;
-	size_t visits;
-	size_t size_limit; /* writing may stop beyond it */
-	bool is_truncated; /* fields were left out because of a limit */
+	struct buf *out; /* the action that is being written */
+	size_t visits;	 /* of schemas, for one body */
 };
 
 /* Sets `root` from `text`, or without one from the file `name`. 0, SETTINGS_WRONG, FAIL_MEMORY. */
@@ -107,7 +78,7 @@ int import_open(struct import *import, const struct str *text, const char *name)
 int import_find_writes(struct import *import);
 int import_select_writes(struct import *import);
 
-/* Append the actions of version 2, once the writes are selected. 0 or SETTINGS_WRONG. */
+/* Append the actions, once the writes are selected. 0 or SETTINGS_WRONG. */
 int import_protect(struct import *import, struct buf *out);
 
 /* Log why the write's action may miss some of its requests. */
@@ -122,15 +93,11 @@ void import_route(struct str path, struct buf *out);
 
 struct import_body import_body(struct import *import, const struct import_write *write);
 
-/* Is this property of the current form sent in a notation from which the gateway reads its type? */
-bool import_is_form_readable(struct import *import, struct str name,
-			     const struct schema_view *view);
-
 /* Give the write a unique name, from its operationId or its method and path. */
 void import_name(struct import *import, struct import_write *write);
 
 /* Replace import->out with the write's action. */
-void import_action(struct import *import, struct import_write *write);
+void import_action(struct import *import, const struct import_write *write);
 
 /* Write one line to the log, without control characters. `write` may be NULL. */
 void import_log(const struct import *import, const char *label, const struct import_write *write,
@@ -166,21 +133,8 @@ void import_view(struct import *import, const struct node *schema, const struct 
 const struct node *view_get(const struct import *import, const struct schema_view *view,
 			    const char *key);
 
-/* Is it one of the schema's required members? */
-bool view_requires(const struct schema_view *view, struct str name);
-
 /* "string", "object", … ; "" when the schema does not say. */
 struct str view_type(const struct import *import, const struct schema_view *view);
-
-/*
- * ECMA-262 as a pattern of the configuration: append to `out`. False: it has no safe translation;
- * `out` may then hold a part.
- */
-bool import_pattern(struct str pattern, struct buf *out);
-
-/* Write `fields:` of an object's schema, `indent` columns in. False: it declares none. */
-bool import_fields(struct import *import, const struct schema_view *view, int indent, int level,
-		   const struct schema_path *path);
 
 /* Append text as one quoted scalar, on one line, without what YAML does not print. */
 void import_quoted(struct buf *out, struct str text, size_t max);

@@ -1,5 +1,5 @@
 /*
- * The actions of a version 2 import: one for each write that a rule names.
+ * The actions of an import: one for each write that a rule names.
  *
  * An action has no `fields`, so a document that is out of date rejects no request. A rule that
  * would protect nothing, or disturb a write that no rule names, is an error.

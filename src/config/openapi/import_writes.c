@@ -1,5 +1,5 @@
 /*
- * Finding the write operations of a document, and deciding which of them become actions.
+ * Finding the write operations of a document, and selecting some of them.
  */
 #include "config/openapi/import_parts.h"
 
@@ -190,58 +190,6 @@ static int read_route(struct import *import, struct import_write *write)
 	return r == ROUTE_WRONG ? 0 : r;
 }
 
-/* Would the action of `write` validate the requests of `other`, or reject them as a variant? */
-static bool captures(const struct import_write *write, const struct import_write *other)
-{
-	if (route_intersects(&other->route, &write->route))
-		return write->body.schema && route_compare(&other->route, &write->route) < 0;
-	return route_is_mistakable(&write->route, NULL, other->route.pattern);
-}
-
-/*
- * The action of `write` must not validate the requests of another operation. One that cannot be
- * told apart shares the action, and an unselected one that it captures gets its own.
- * Returns whether that selected any.
- */
-static bool resolve_overlaps(struct import *import, struct import_write *write)
-{
-	bool has_added = false;
-
-	for (struct import_write *other = import->writes; other; other = other->next) {
-		if (other->has_action || other->error || other->method.at != write->method.at)
-			continue;
-		if (route_overlaps(&other->route, &write->route)) {
-			write->is_shared = true;
-			other->shares = write;
-		} else if (!other->is_selected && captures(write, other)) {
-			other->is_selected = has_added = true;
-			import_log(import, "note", other,
-				   "also imported, because its path resembles the selected %.*s",
-				   STR_ARG(write->path->text));
-		}
-	}
-	return has_added;
-}
-
-static int assign_actions(struct import *import)
-{
-	struct import_write *write = import->writes;
-
-	while (write) {
-		bool has_added = false;
-
-		if (write->is_selected && !write->error && !write->shares && !write->has_action) {
-			if (import->action_count++ == SETTINGS_ACTIONS_MAX)
-				return import_too_large(import);
-			write->has_action = true;
-			write->body = import_body(import, write);
-			has_added = resolve_overlaps(import, write);
-		}
-		write = has_added ? import->writes : write->next;
-	}
-	return 0;
-}
-
 int import_select_writes(struct import *import)
 {
 	int r = 0;
@@ -254,5 +202,5 @@ int import_select_writes(struct import *import)
 		write->is_selected = is_selected(import, write);
 		r = read_route(import, write);
 	}
-	return r == 0 && !import->options.is_version_2 ? assign_actions(import) : r;
+	return r;
 }

@@ -10,7 +10,6 @@
 
 #include "base/err.h"
 #include "core/nearest.h"
-#include "core/rules/template.h"
 
 #include <stdio.h>
 
@@ -113,22 +112,6 @@ struct str profile_baseline_digest(struct str profile, struct str action)
 
 	snprintf(prefix, sizeof(prefix), "\n%.*s %.*s digest ", STR_ARG(profile), STR_ARG(action));
 	return line_after(baseline[0], prefix);
-}
-
-struct str profile_target(struct str name, const struct action *action)
-{
-	struct str route, text, literal, field;
-	char prefix[BASELINE_LINE_MAX];
-	struct profile profile;
-
-	if (!action || !action->is_inherited || action->route.parameter_count ||
-	    !profile_find(name, &profile))
-		return STR("");
-	route = action->mutation.len ? action->mutation : action->route.pattern;
-	snprintf(prefix, sizeof(prefix), "\n# Target of %.*s: ", STR_ARG(route));
-	text = action->probe.scan.is_declared ? action->probe.get
-					      : line_after(profile.text.at, prefix);
-	return template_next(&text, &literal, &field) ? field : STR("");
 }
 
 struct str profile_target_fields(struct str name)

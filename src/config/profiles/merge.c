@@ -10,6 +10,7 @@
 #include "base/err.h"
 #include "config/settings/empty_sections.h"
 #include "config/settings/table.h"
+#include "config/version.h"
 #include "config/yaml/variables.h"
 
 enum { FIX_MAX = 256, SETTING_NAME_MAX = 128, DIGEST_BYTES = 8 };
@@ -120,12 +121,18 @@ static int read_own_file(const struct merge *merge, const struct node *name, str
 	return r;
 }
 
+/* A profile from an earlier release may have retired settings, which are skipped. */
+static bool is_setting(const char *name)
+{
+	return setting_find(str_from(name)) || version_replacement(name);
+}
+
 static bool is_upstream_setting(struct str name)
 {
 	char path[SETTING_NAME_MAX];
 
 	snprintf(path, sizeof(path), UPSTREAM_PREFIX "%.*s", STR_ARG(name));
-	return setting_find(str_from(path)) != NULL;
+	return is_setting(path);
 }
 
 static void check_default_only(const struct merge *merge, const struct node *upstreams)
@@ -149,7 +156,7 @@ static void check_section(const struct merge *merge, const struct node *key)
 	char shown[QUOTE_SIZE];
 
 	if (!is_upstreams && !str_equal(key->text, STR("actions"))) {
-		if (!setting_find(key->text) || !is_upstream_setting(key->text))
+		if (!is_setting(key->text.at) || !is_upstream_setting(key->text))
 			report_add(
 				merge->report, key->place,
 				"a profile contains upstreams.default, actions, reads and graphql; "
@@ -282,17 +289,17 @@ static void drop_idle_removals(struct node *own, const struct node *base, const 
 	for (struct node *key = own->kind == NODE_MAP ? own->first : NULL, *next; key; key = next) {
 		struct node absent = {.kind = NODE_SCALAR};
 		char path[SETTING_NAME_MAX];
-		bool is_setting;
+		bool is_value;
 
 		next = key->next;
 		if (!key->value->is_plain || node_key(base, key->text))
 			continue;
 		snprintf(path, sizeof(path), "%s%.*s", prefix, STR_ARG(key->text));
-		is_setting = setting_find(str_from(path));
-		if (!is_setting || setting_is_section(str_from(path)))
+		is_value = is_setting(path);
+		if (!is_value || setting_is_section(str_from(path)))
 			absent.kind = NODE_MAP;
 		if (is_removal(key->value, &absent) &&
-		    (is_setting || setting_is_section(str_from(path))))
+		    (is_value || setting_is_section(str_from(path))))
 			remove_key(own, key);
 	}
 }
@@ -350,8 +357,6 @@ static bool is_set_at_top_level(const struct merge *merge, struct str name)
 
 static int take_upstream(const struct merge *merge, struct node *profile)
 {
-	static const char *const defaults[][2] = {{"client_mode", "transparent"},
-						  {"without_token", "generate"}};
 	const struct node *own = node_at(profile, "upstreams.default");
 	struct node *base = node_new(merge->mem, NODE_MAP, profile->place, STR(""));
 	const struct node *const sources[] = {own, profile};
@@ -372,12 +377,8 @@ static int take_upstream(const struct merge *merge, struct node *profile)
 			node_add(base, copy);
 		}
 	}
-	for (size_t i = 0; r == 0 && i < sizeof(defaults) / sizeof(defaults[0]); i++) {
-		struct str name = str_from(defaults[i][0]);
-
-		if (is_upstream_setting(name) && !is_set_at_top_level(merge, name))
-			r = add_missing(merge, base, name, str_from(defaults[i][1]));
-	}
+	if (r == 0 && !is_set_at_top_level(merge, STR("client_mode")))
+		r = add_missing(merge, base, STR("client_mode"), STR("transparent"));
 	if (r != 0)
 		return r;
 	drop_idle_removals(merge->upstream->value, base, UPSTREAM_PREFIX);
@@ -454,7 +455,7 @@ static struct str digest_of(const struct merge *merge, const struct node *action
 			    struct hasher hasher)
 {
 	struct str released = profile_baseline_digest(merge->built_in.name, action->text);
-	char text[2 * DIGEST_BYTES];
+	char text[2 * DIGEST_BYTES], entry[SETTING_NAME_MAX];
 	struct hash hash;
 
 	if (released.len)
@@ -465,7 +466,9 @@ static struct str digest_of(const struct merge *merge, const struct node *action
 	}
 	hasher_end(&hasher, &hash);
 	hex_write(hash.bytes, DIGEST_BYTES, text);
-	return arena_str(merge->mem, str_of(text, sizeof(text)));
+	snprintf(entry, sizeof(entry), "%.*s %.*s", STR_ARG(action->text), (int)sizeof(text), text);
+	released = profile_baseline_digest(merge->built_in.name, str_from(entry));
+	return released.len ? released : arena_str(merge->mem, str_of(text, sizeof(text)));
 }
 
 /* An action with its own route or tool may be older than the profile's action of that name. */
@@ -485,8 +488,7 @@ static void keep_own_recovery(const struct merge *merge, struct str name, const 
 	if (!merge->built_in.name.len ||
 	    profile_baseline_has(merge->built_in.name, str_from(entry)) ||
 	    !(node_at(own, "probe.get") || node_at(own, "probe.post") ||
-	      node_at(own, "marker.at") || node_at(own, "natural") ||
-	      node_at(own, "assume_natural")))
+	      node_at(own, "marker.at") || node_at(own, "natural")))
 		return;
 	for (size_t i = 0; i < sizeof(sections) / sizeof(sections[0]); i++) {
 		const struct node *key = node_key(inherited, str_from(sections[i]));

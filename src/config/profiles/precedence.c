@@ -123,15 +123,6 @@ static int index_drafts(struct reading *reading, size_t from, size_t to)
 	return r;
 }
 
-/* A balancer can lose a response unseen, so only the user may let its retry run as a repeat. */
-static void drop_inherited_repeatable(struct action_draft *draft)
-{
-	const struct node *key = node_key(draft->key->value, STR("repeatable"));
-
-	if (key && (key->is_inherited || draft->key->is_inherited))
-		draft->action.is_repeatable = false;
-}
-
 int profiles_yield(struct reading *reading)
 {
 	struct settings *settings = reading->settings;
@@ -153,8 +144,6 @@ int profiles_yield(struct reading *reading)
 			reading->drafts[kept++] = *draft;
 	}
 	reading->draft_count = kept;
-	for (size_t i = 0; settings_has_proxy(settings) && i < kept; i++)
-		drop_inherited_repeatable(&reading->drafts[i]);
 	r = index_drafts(reading, own_count, kept);
 	if (r != 0 || settings->undeclared != SETTINGS_UNDECLARED_DENY)
 		return r;

@@ -7,9 +7,6 @@
  */
 #include "config/settings/table.h"
 
-#include "config/settings/version.h"
-#include "config/version.h"
-
 enum { COMMENT_WIDTH = 92, COMMENT_MAX = 1024, INDENT = 2 };
 
 /* `text` as comment lines of at most COMMENT_WIDTH columns. */
@@ -88,34 +85,19 @@ static int write_heading(FILE *out, struct str section, struct str last)
 	return INDENT;
 }
 
-static void write_version_note(FILE *out, int version, int indent, const struct setting *setting)
+static const char *value_of(const struct setting *setting)
 {
-	const char *value = version_2_default(setting->name);
-
-	if (value)
-		fprintf(out, "%*s# The default in version 2 is %s.\n", indent, "", value);
-	else if (version == 1 && (setting->needs_version_2 || version_replacement(setting->name)))
-		fprintf(out, "%*s# Version %d only.\n", indent, "",
-			setting->needs_version_2 ? 2 : 1);
-}
-
-static const char *value_of(const struct setting *setting, int version)
-{
-	if (version == 2 && strcmp(setting->name, "version") == 0)
-		return "2";
 	/* The example declares no write, so the default would protect nothing. */
-	if (version == 2 && strcmp(setting->name, "undeclared") == 0)
+	if (strcmp(setting->name, "undeclared") == 0)
 		return "keyed";
-	if (version == 2 && version_2_default(setting->name))
-		return version_2_default(setting->name);
 	return setting->default_value ? setting->default_value : setting->example;
 }
 
-static void write_setting(FILE *out, int version, const struct setting *setting, int indent)
+static void write_setting(FILE *out, const struct setting *setting, int indent)
 {
 	const char *dot = strrchr(setting->name, '.');
-	bool is_live = (setting->default_value && !setting->is_opt_in) || setting->is_required;
-	const char *value = value_of(setting, version);
+	bool is_live = setting->default_value || setting->is_required;
+	const char *value = value_of(setting);
 	char range[128] = "", comment[COMMENT_MAX];
 
 	if (setting->range && strcmp(setting->range, value) != 0)
@@ -124,11 +106,9 @@ static void write_setting(FILE *out, int version, const struct setting *setting,
 	snprintf(comment, sizeof(comment), "%s%s%s", setting->help, range,
 		 setting->needs_restart ? " Changing it requires a restart." : "");
 	write_comment(out, indent, comment);
-	write_version_note(out, version, indent, setting);
 	fprintf(out, "%*s%s%s: %s\n", indent, "", is_live ? "" : "# ",
 		dot ? dot + 1 : setting->name, value);
-	if (setting->default_value && setting->example &&
-	    (version == 1 || strcmp(setting->example, value) != 0))
+	if (setting->default_value && setting->example && strcmp(setting->example, value) != 0)
 		fprintf(out, "%*s# %s: %s\n", indent, "", dot ? dot + 1 : setting->name,
 			setting->example);
 }
@@ -158,8 +138,6 @@ static const struct example_line action_lines[] = {
 	{3, "pointer: /request_id", "token.pointer"},
 	{2, "headers: [X-Tenant]", "headers"},
 	{2, "client_mode: native", "client_mode"},
-	{2, "without_token: generate", "without_token"},
-	{2, "repeatable: false", "repeatable"},
 	{2, "statuses:", NULL},
 	{3, "not_sent: [429]", "statuses.not_sent"},
 	{3, "unknown: [408, 500, 502, 503, 504]", "statuses.unknown"},
@@ -409,9 +387,6 @@ static const struct example_line action_lines[] = {
 	{1, "orders.put:", NULL},
 	{2, "route: PUT /v1/orders/{order_id}", NULL},
 	{2, "natural: true", "natural"},
-	{1, "orders.search:", NULL},
-	{2, "route: POST /v1/orders/search", NULL},
-	{2, "assume_natural: true", "assume_natural"},
 	{1, "messages.send:", NULL},
 	{2, "route: POST /", NULL},
 	{2, "operation: SendMessage", "operation"},
@@ -438,7 +413,6 @@ static const struct example_line action_lines[] = {
 	{2, "failed_when:", NULL},
 	{3, "- at: /content/0/text", NULL},
 	{4, "tool_error: Unknown recipient*", "failed_when.*.tool_error"},
-	{2, "repeat_window: 1h", "repeat_window"},
 	{2, "probe:", NULL},
 	{3, "call: search_sent", "probe.call"},
 	{3, "with: {ref: \"{ref}\"}", "probe.with"},
@@ -459,15 +433,11 @@ static const struct example_line server_lines[] = {
 	{2, "env: {MAIL_KEY: {secret: mail_key}}", "env"},
 	{2, "accounts: [support]", "accounts"},
 	{2, "read: [\"search_*\"]", "read"},
-	{2, "repeatable: [\"mark_*\"]", "repeatable"},
-	{2, "guard: [\"delete_*\"]", "guard"},
-	{2, "idempotent: [\"set_*\"]", "idempotent"},
 	{2, "annotations: trust", "annotations"},
 	{2, "timeout: 10m", "timeout"},
-	{2, "repeat_window: 10m", "repeat_window"},
 };
 
-static const struct example_line version_2_lines[] = {
+static const struct example_line more_lines[] = {
 	{0, "actions:", NULL},
 	{1, "reports.send:", NULL},
 	{2, "route: PUT /v1/reports/{report_id}", NULL},
@@ -536,7 +506,7 @@ static const struct example_line credential_lines[] = {
 	{3, "header: X-Api-Key", "header"},
 };
 
-static void write_line(FILE *out, int version, const char *prefix, const struct example_line *line)
+static void write_line(FILE *out, const char *prefix, const struct example_line *line)
 {
 	char name[64], comment[COMMENT_MAX];
 	const struct setting *setting = NULL;
@@ -545,8 +515,6 @@ static void write_line(FILE *out, int version, const char *prefix, const struct 
 		snprintf(name, sizeof(name), "%s%s", prefix, line->row);
 		setting = setting_find(str_from(name));
 	}
-	if (setting && version == 2 && version_replacement(setting->name))
-		return;
 	if (setting) {
 		snprintf(comment, sizeof(comment), "%s%s%s%s%s%s%s", setting->help,
 			 !setting->range		? ""
@@ -554,15 +522,14 @@ static void write_line(FILE *out, int version, const char *prefix, const struct 
 							: " Range: ",
 			 setting->range ? setting->range : "", setting->range ? "." : "",
 			 setting->default_value ? " Default: " : "",
-			 setting->default_value ? value_of(setting, version) : "",
+			 setting->default_value ? value_of(setting) : "",
 			 setting->default_value ? "." : "");
 		write_comment(out, line->level * INDENT, comment);
-		write_version_note(out, version, line->level * INDENT, setting);
 	}
 	fprintf(out, "%*s# %s\n", line->level * INDENT, "", line->text);
 }
 
-static void write_actions(FILE *out, int version)
+static void write_actions(FILE *out)
 {
 	fputs("\n"
 	      "# Declared write actions, by name. Each has a route, and optionally fields and "
@@ -570,13 +537,13 @@ static void write_actions(FILE *out, int version)
 	      "# The `undeclared` setting applies to writes that match no action.\n",
 	      out);
 	for (size_t i = 0; i < sizeof(action_lines) / sizeof(action_lines[0]); i++)
-		write_line(out, version, ACTION_PREFIX, &action_lines[i]);
+		write_line(out, ACTION_PREFIX, &action_lines[i]);
 }
 
-static void write_credential(FILE *out, int version)
+static void write_credential(FILE *out)
 {
 	for (size_t i = 0; i < sizeof(credential_lines) / sizeof(credential_lines[0]); i++)
-		write_line(out, version, CREDENTIAL_PREFIX, &credential_lines[i]);
+		write_line(out, CREDENTIAL_PREFIX, &credential_lines[i]);
 }
 
 /* `credential` itself, and all below it. */
@@ -593,66 +560,38 @@ static bool is_of_action(const struct setting *setting)
 	       owner == OWNER_WHEN || owner == OWNER_CAP;
 }
 
-static void write_settings(FILE *out, int version)
+void settings_write_example(FILE *out)
 {
 	const struct setting *setting;
 	struct str section = STR("");
 	int indent = 0;
 
-	fputs("# Durations have a unit: ms, s, m, h or d. Sizes are bytes, or have a unit such as "
+	fputs("# Every setting. For a short file: counterfoil config example --starter\n"
+	      "# The values are the defaults, except for url and undeclared.\n"
+	      "# Durations have a unit: ms, s, m, h or d. Sizes are bytes, or have a unit such as "
 	      "MiB.\n"
 	      "# ${NAME} and ${NAME:-default} insert environment variables; $${ is a literal ${.\n"
 	      "# Validate a file with `counterfoil config check FILE`.\n\n",
 	      out);
 	for (size_t i = 0; (setting = setting_at(i)); i++) {
 		if (setting->kind == KIND_SECRET && setting_is_short(setting))
-			write_credential(out, version);
+			write_credential(out);
 		if (setting_owner(setting) == OWNER_SERVER || is_of_action(setting) ||
-		    is_of_credential(setting) ||
-		    (version == 2 && version_replacement(setting->name)))
+		    is_of_credential(setting))
 			continue;
 		if (!str_equal(section, section_of(setting))) {
 			indent = write_heading(out, section_of(setting), section);
 			section = section_of(setting);
 		}
-		write_setting(out, version, setting, indent);
+		write_setting(out, setting, indent);
 	}
-	write_actions(out, version);
+	write_actions(out);
 	fputs("\n# Wrapped MCP servers, by name.\n", out);
 	for (size_t i = 0; i < sizeof(server_lines) / sizeof(server_lines[0]); i++)
-		write_line(out, version, SERVER_PREFIX, &server_lines[i]);
-	fputs("\n# More settings of actions and servers, for a file with `version: 2`.\n", out);
-	for (size_t i = 0; i < sizeof(version_2_lines) / sizeof(version_2_lines[0]); i++)
-		write_line(out, version, "", &version_2_lines[i]);
-}
-
-void settings_write_example(FILE *out)
-{
-	fputs("# Every setting. `counterfoil config example --starter` prints a short file.\n"
-	      "#\n"
-	      "# Start a new file with version 2, as `counterfoil init` does:\n"
-	      "#\n"
-	      "#   version: 2\n"
-	      "#   upstreams:\n"
-	      "#     default: {url: \"http://127.0.0.1:9000\"}\n"
-	      "#   actions:\n"
-	      "#     tickets: {route: POST /v1/tickets}    # once per Idempotency-Key\n"
-	      "#     payments: {route: POST /v1/payments, unique: {by: [invoice_id]}}\n"
-	      "#\n"
-	      "# The listing below declares no write, so it follows version 1, which protects\n"
-	      "# undeclared writes too. Its values are that version's defaults, except for the "
-	      "url.\n",
-	      out);
-	write_settings(out, 1);
-}
-
-void settings_write_example_version_2(FILE *out)
-{
-	fputs("# Every setting. For a short file: counterfoil config example --version 2 "
-	      "--starter\n"
-	      "# The values are the defaults, except for version, url and undeclared.\n",
-	      out);
-	write_settings(out, 2);
+		write_line(out, SERVER_PREFIX, &server_lines[i]);
+	fputs("\n# More settings of actions and servers.\n", out);
+	for (size_t i = 0; i < sizeof(more_lines) / sizeof(more_lines[0]); i++)
+		write_line(out, "", &more_lines[i]);
 }
 
 /* Text in which roff finds nothing to do. */
@@ -676,18 +615,13 @@ static void write_manual_row(FILE *out, const struct settings_row *row)
 	write_roff(out, row->name);
 	fputc('\n', out);
 	write_roff(out, row->help);
-	if (setting_find(str_from(row->name))->needs_version_2)
-		fputs(" Needs version 2.", out);
 	fputs("\n.br\nTakes ", out);
 	write_roff(out, row->type);
 	if (row->range[0]) {
 		fputs(": ", out);
 		write_roff(out, row->range);
 	}
-	if (version_2_default(row->name)) {
-		fprintf(out, "; default %s (version 1: %s)", version_2_default(row->name),
-			row->default_value);
-	} else if (row->default_value) {
+	if (row->default_value) {
 		fputs("; default ", out);
 		write_roff(out, row->default_value);
 	}
@@ -698,13 +632,6 @@ void settings_write_manual(FILE *out)
 {
 	struct settings_row row;
 
-	for (size_t i = 0; settings_row_at(i, &row); i++) {
-		if (!version_replacement(row.name))
-			write_manual_row(out, &row);
-	}
-	fputs(".SH VERSION 1 SETTINGS\n", out);
-	for (size_t i = 0; settings_row_at(i, &row); i++) {
-		if (version_replacement(row.name))
-			write_manual_row(out, &row);
-	}
+	for (size_t i = 0; settings_row_at(i, &row); i++)
+		write_manual_row(out, &row);
 }

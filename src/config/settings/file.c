@@ -299,12 +299,6 @@ static int fill(struct reading *reading)
 	settings->protects_keyed = settings->undeclared == SETTINGS_UNDECLARED_KEYED;
 	if (settings->protects_keyed)
 		settings->undeclared = SETTINGS_UNDECLARED_RECORD;
-	settings->named.has_keys = settings->undeclared == SETTINGS_UNDECLARED_RECORD;
-	settings->accounts.is_project = settings->accounts.from == SETTINGS_ACCOUNTS_PROJECT;
-	if (settings->accounts.is_project)
-		settings->accounts.from = SETTINGS_ACCOUNTS_CREDENTIAL;
-	settings->named.has_keys |= settings->accounts.is_project || settings_has_proxy(settings);
-	settings->named.has_keys &= !settings_is_version_2(settings);
 	if (r == 0)
 		r = upstreams_inherit(reading);
 	if (r == 0)
@@ -571,7 +565,7 @@ static void report_unknown(struct reading *reading, const char *section, const s
 		snprintf(mend, sizeof(mend), "did you mean %s?", far);
 	else
 		snprintf(mend, sizeof(mend),
-			 "remove it; `counterfoil config example --version 2` shows every setting");
+			 "remove it; `counterfoil config example` shows every setting");
 	report_add(reading->report, key->place, mend, "unknown setting `%s`%s%s",
 		   quote(shown, key->text), section[0] ? " in " : "",
 		   reading->conditions ? reading->conditions : section_words(section));
@@ -716,9 +710,9 @@ static int read_key(struct reading *reading, const char *section, void *base, st
 		report_unknown(reading, section, key);
 		return 0;
 	}
-	setting = setting_find(str_from(path));
-	if (setting && !version_admits(reading, setting, key))
+	if (!version_admits(reading, path, key))
 		return 0;
+	setting = setting_find(str_from(path));
 	if (setting && !(setting_is_short(setting) && key->value->kind == NODE_MAP))
 		return value_read(reading, setting, base, key->value);
 	if (!setting_is_section(str_from(path))) {

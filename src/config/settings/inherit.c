@@ -58,10 +58,9 @@ int upstreams_inherit_from(struct reading *reading, size_t first)
 		const struct node *key = node_key(upstreams, upstream->name);
 		const struct node *map = key ? key->value : NULL;
 
-		upstream->has_default_host =
-			settings_is_version_2(settings) && !node_at(map, "hosts");
+		upstream->has_default_host = !node_at(map, "hosts");
 		if (!node_at(map, "pause"))
-			upstream->pause = settings_is_version_2(settings);
+			upstream->pause = true;
 		if (!node_at(map, "client_mode"))
 			upstream->client_mode = settings->client_mode;
 		r = add_routes(&settings->mem, &upstream->reads, &settings->reads);
@@ -86,8 +85,7 @@ static void set_bases(struct route *route, const struct route *bases, size_t cou
 static int add_bases(struct settings *settings, size_t index)
 {
 	struct settings_upstream *upstream = &settings->upstreams[index];
-	struct route_list *lists[] = {&upstream->reads, &upstream->graphql, &upstream->edits,
-				      &upstream->creates};
+	struct route_list *lists[] = {&upstream->reads, &upstream->graphql, &upstream->creates};
 	size_t count = upstream->base_paths.count;
 	struct route *bases = arena_alloc(&settings->mem, count * sizeof(*bases));
 

@@ -132,7 +132,6 @@ static void check_server(struct reading *reading, struct settings_mcp_server *se
 		upstream = need_upstream(reading, server->upstream_name,
 					 node_at(map, "upstream")->place);
 	server->is_remote = upstream != NULL;
-	server->has_repeat_window = node_at(map, "repeat_window") != NULL;
 	if (upstream) {
 		const struct node *url = node_at(
 			node_at(node_at(reading->root, "upstreams"), upstream->name.at), "url");
@@ -169,7 +168,6 @@ static int read_server(struct reading *reading, struct node *key)
 	if (!server->name.at)
 		return fail(FAIL_MEMORY);
 	server->timeout_ms = settings->mcp.timeout_ms;
-	server->repeat_window_ms = settings->mcp.repeat_window_ms;
 	if (!settings_is_server_name(key->text)) {
 		report_add(reading->report, key->place,
 			   "use 1 to 64 letters, digits, `.`, `-` or `_`, with no leading `.`",
@@ -316,7 +314,6 @@ int check_mcp(struct reading *reading)
 	const struct settings *settings = reading->settings;
 	char shown[QUOTE_SIZE];
 
-	reading->settings->mcp.has_repeat_window = check_gives(reading, "mcp.repeat_window");
 	for (size_t i = 0; i < settings->mcp.request.count; i++)
 		check_request_upstream(reading, settings->mcp.request.texts[i]);
 	for (size_t i = 0; i < settings->mcp.origins.count; i++) {
@@ -353,29 +350,30 @@ static const struct route_segment segments[] = {
 	{TEXT("tool"), true, 1, (struct str *)no_literals, 0},
 };
 
-#define APPROVE_ACTION(its_contract)                                                               \
-	{                                                                                          \
-		.contract = (its_contract), .name = TEXT(SETTINGS_MCP_PREFIX),                     \
-		.summary = TEXT("Call {tool} on {server}"), .method = TEXT(TOOL_CALL_METHOD),      \
-		.route = {.pattern = TEXT("/{server}/{tool}"),                                     \
-			  .segments = (struct route_segment *)segments,                            \
-			  .count = 2,                                                              \
-			  .parameters = (struct str *)parameters,                                  \
-			  .parameter_count = 2},                                                   \
-		.tool = TEXT("*"), .has_fields = true, .keeps_unknown = true, .has_rules = true,   \
-		.approval = {.is_declared = true,                                                  \
-			     .is_always = true,                                                    \
-			     .approvers = 1,                                                       \
-			     .by_role = {[ROLE_APPROVER] = true, [ROLE_OPERATOR] = true},          \
-			     .expires_ms = EXPIRES_MS},                                            \
-	}
-
-const struct action *settings_approve_action(const struct settings *settings)
+const struct action *settings_approve_action(void)
 {
-	static const struct action version_1 = APPROVE_ACTION(CONTRACT_VERSION_1);
-	static const struct action version_2 = APPROVE_ACTION(CONTRACT_IDEMPOTENCY_KEY);
+	static const struct action action = {
+		.contract = CONTRACT_IDEMPOTENCY_KEY,
+		.name = TEXT(SETTINGS_MCP_PREFIX),
+		.summary = TEXT("Call {tool} on {server}"),
+		.method = TEXT(TOOL_CALL_METHOD),
+		.route = {.pattern = TEXT("/{server}/{tool}"),
+			  .segments = (struct route_segment *)segments,
+			  .count = 2,
+			  .parameters = (struct str *)parameters,
+			  .parameter_count = 2},
+		.tool = TEXT("*"),
+		.has_fields = true,
+		.keeps_unknown = true,
+		.has_rules = true,
+		.approval = {.is_declared = true,
+			     .is_always = true,
+			     .approvers = 1,
+			     .by_role = {[ROLE_APPROVER] = true, [ROLE_OPERATOR] = true},
+			     .expires_ms = EXPIRES_MS},
+	};
 
-	return settings_is_version_2(settings) ? &version_2 : &version_1;
+	return &action;
 }
 
 static int add_server(struct settings *settings, struct str name)
@@ -389,7 +387,6 @@ static int add_server(struct settings *settings, struct str name)
 		.name = arena_str(&settings->mem, name),
 		.is_implicit = true,
 		.timeout_ms = settings->mcp.timeout_ms,
-		.repeat_window_ms = settings->mcp.repeat_window_ms,
 	};
 	if (!server->name.at)
 		return fail(FAIL_MEMORY);

@@ -9,7 +9,6 @@ sources += files(
   'hosts.c',
   'inherit.c',
   'mcp.c',
-  'named.c',
   'named_pattern.c',
   'pattern.c',
   'project.c',

@@ -2,8 +2,6 @@
 #include "config/project.h"
 
 #include "base/err.h"
-#include "config/settings/table.h"
-#include "config/settings/values.h"
 #include "core/operation.h"
 
 #include <inttypes.h>
@@ -106,65 +104,4 @@ struct str settings_stored_name(const struct settings *settings, struct str name
 						   : settings->project.stores_plain_names))
 		return name;
 	return upstream ? upstream->qualified_name : qualify(settings, name, 0, mem);
-}
-
-static void stop_observing(int *mode)
-{
-	if (*mode == WITHOUT_TOKEN_OBSERVE)
-		*mode = WITHOUT_TOKEN_GENERATE;
-}
-
-static int protect(struct settings *settings, struct str method)
-{
-	size_t count = settings->protect.count;
-	struct str *methods;
-
-	if (settings_protects(settings, method))
-		return 0;
-	methods = arena_alloc(&settings->mem, (count + 1) * sizeof(*methods));
-	if (!methods)
-		return fail(FAIL_MEMORY);
-	for (size_t i = 0; i < count; i++)
-		methods[i] = settings->protect.methods[i];
-	methods[settings->protect.count++] = method;
-	settings->protect.methods = methods;
-	return 0;
-}
-
-static void open_window(int64_t *window_ms, const char *name)
-{
-	if (!*window_ms)
-		require(value_duration(str_from(setting_find(str_from(name))->default_value),
-				       window_ms));
-}
-
-bool settings_relax_protection(const struct settings *settings)
-{
-	bool observes = settings->without_token == WITHOUT_TOKEN_OBSERVE;
-
-	for (size_t i = 0; i < settings->upstream_count; i++)
-		observes |= settings->upstreams[i].without_token == WITHOUT_TOKEN_OBSERVE;
-	for (size_t i = 0; i < settings->action_count; i++)
-		observes |= settings->actions[i].without_token == WITHOUT_TOKEN_OBSERVE;
-	return observes || settings->undeclared == SETTINGS_UNDECLARED_PASS ||
-	       !settings->repeat_window_ms || !settings->mcp.repeat_window_ms ||
-	       settings->reads.count || !settings_protects(settings, STR("POST")) ||
-	       !settings_protects(settings, STR("PATCH"));
-}
-
-int settings_keep_protection(struct settings *settings)
-{
-	stop_observing(&settings->without_token);
-	for (size_t i = 0; i < settings->upstream_count; i++)
-		stop_observing(&settings->upstreams[i].without_token);
-	for (size_t i = 0; i < settings->action_count; i++)
-		stop_observing(&settings->actions[i].without_token);
-	settings->accounts.is_project = settings->protects_keyed = false;
-	if (settings->undeclared != SETTINGS_UNDECLARED_DENY)
-		settings->undeclared = SETTINGS_UNDECLARED_PROTECT;
-	open_window(&settings->repeat_window_ms, "repeat_window");
-	open_window(&settings->mcp.repeat_window_ms, "mcp.repeat_window");
-	settings->reads.count =
-		0; /* the file's upstreams have them already; other hosts get none */
-	return protect(settings, STR("POST")) == 0 ? protect(settings, STR("PATCH")) : FAIL_MEMORY;
 }

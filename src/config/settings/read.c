@@ -36,10 +36,8 @@ static enum node_kind shape_of(const struct setting *setting, const struct node 
 	case KIND_PATTERNS:
 		return node->kind == NODE_MAP ? NODE_MAP : NODE_SCALAR;
 	case KIND_HEADER_NAMES:
-	case KIND_EDITS:
 	case KIND_ROUTES:
 	case KIND_ROUTE_PATHS:
-	case KIND_METHODS:
 	case KIND_STATUSES:
 	case KIND_NETWORKS:
 	case KIND_HEADERS:
@@ -71,8 +69,7 @@ static bool is_nothing(const struct node *node)
 		str_equal(node->text, STR("null")));
 }
 
-static void list_choices(const struct reading *reading, const struct setting *setting,
-			 char mend[MEND_MAX]);
+static void list_choices(const struct setting *setting, char mend[MEND_MAX]);
 
 static const char *sample(const struct setting *setting)
 {
@@ -89,8 +86,8 @@ static int read_node(struct reading *reading, const struct setting *setting, voi
 	if (setting->kind == KIND_VALUE)
 		return value_read_of_action(reading, setting, member, node);
 	snprintf(mend, sizeof(mend), "use %s, such as %s", setting_type(setting), sample(setting));
-	if (setting->kind == KIND_CHOICE && settings_is_version_2(reading->settings))
-		list_choices(reading, setting, mend); /* the sample is version 1's default */
+	if (setting->kind == KIND_CHOICE)
+		list_choices(setting, mend);
 	if (is_nothing(node)) {
 		value_report(reading, setting, node->place, mend, "has no value");
 		return 0;
@@ -267,8 +264,7 @@ static bool next_word(struct str *words, struct str *out_word)
 	return true;
 }
 
-static void list_choices(const struct reading *reading, const struct setting *setting,
-			 char mend[MEND_MAX])
+static void list_choices(const struct setting *setting, char mend[MEND_MAX])
 {
 	struct str words = str_from(setting->range), word;
 
@@ -276,9 +272,8 @@ static void list_choices(const struct reading *reading, const struct setting *se
 	while (next_word(&words, &word)) {
 		size_t used = strlen(mend);
 
-		if (!settings_is_version_2(reading->settings) || version_2_has_value(setting, word))
-			snprintf(mend + used, MEND_MAX - used, "%s %.*s", used ? " |" : "use",
-				 STR_ARG(word));
+		snprintf(mend + used, MEND_MAX - used, "%s %.*s", used ? " |" : "use",
+			 STR_ARG(word));
 	}
 }
 
@@ -294,7 +289,9 @@ static void read_choice(struct reading *reading, const struct setting *setting, 
 			return;
 		}
 	}
-	list_choices(reading, setting, mend);
+	if (version_refuses_value(reading, setting, node))
+		return;
+	list_choices(setting, mend);
 	value_report(reading, setting, node->place, mend, "is `%s`, which is not an allowed value",
 		     quote(shown, node->text));
 }
@@ -479,34 +476,6 @@ static void report_item(struct reading *reading, const struct setting *setting,
 
 static const struct value_refusal repeated = {"is a duplicate", "remove one of them"};
 
-static int read_methods(struct reading *reading, const struct setting *setting,
-			const struct node *node)
-{
-	struct settings *settings = reading->settings;
-	struct str *methods = arena_alloc(&settings->mem, (node->count + 1) * sizeof(*methods));
-	struct value_refusal refusal;
-	size_t count = 0;
-
-	if (!methods)
-		return fail(FAIL_MEMORY);
-	for (const struct node *item = node->first; item; item = item->next) {
-		if (!read_is_item(reading, setting, item))
-			continue;
-		if (value_method(item->text, &refusal) != 0) {
-			report_item(reading, setting, item, &refusal);
-		} else if (read_is_repeated(node, item)) {
-			report_item(reading, setting, item, &repeated);
-		} else {
-			methods[count] = arena_str(&settings->mem, item->text);
-			if (!methods[count++].at)
-				return fail(FAIL_MEMORY);
-		}
-	}
-	settings->protect.methods = methods;
-	settings->protect.count = count;
-	return 0;
-}
-
 static void read_statuses(struct reading *reading, const struct setting *setting,
 			  uint64_t member[8], const struct node *node)
 {
@@ -557,8 +526,6 @@ static int read_list(struct reading *reading, const struct setting *setting, voi
 		return 0;
 	}
 	switch (setting->kind) {
-	case KIND_METHODS:
-		return read_methods(reading, setting, node);
 	case KIND_STATUSES:
 	case KIND_STATUS:
 		read_statuses(reading, setting, member, node);
@@ -572,7 +539,6 @@ static int read_list(struct reading *reading, const struct setting *setting, voi
 	case KIND_HEADERS:
 	case KIND_VALUES:
 		return value_read_of_action(reading, setting, member, node);
-	case KIND_EDITS:
 	case KIND_ROUTES:
 	case KIND_ROUTE_PATHS:
 		return read_routes(reading, setting, member, node);

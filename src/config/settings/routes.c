@@ -1,11 +1,10 @@
 /*
- * Reading routes: an action's `route`, and lists such as `reads`, `graphql` and `edits`.
+ * Reading routes: an action's `route`, and lists such as `reads` and `graphql`.
  */
 #include "config/settings/table.h"
 
 #include "base/err.h"
 #include "config/settings/values.h"
-#include "core/graphql_lexer.h"
 
 enum { MEND_MAX = 256 };
 
@@ -34,7 +33,7 @@ static int read_path(struct reading *reading, const struct setting *setting,
 	int r = route_read(path, &reading->settings->mem, out_route, &detail);
 	char mend[MEND_MAX] = "use a path such as /v1/orders/{order_id}";
 
-	out_route->ignores_slash = settings_is_version_2(reading->settings);
+	out_route->ignores_slash = true;
 	if (r == 0)
 		warn_of_dollars(reading, node, out_route->pattern);
 	if (r != ROUTE_WRONG)
@@ -79,65 +78,6 @@ int read_route(struct reading *reading, const struct setting *setting, const str
 	return out_method->at ? 0 : fail(FAIL_MEMORY);
 }
 
-static struct str take_word(struct str *rest)
-{
-	struct str word = str_cut(*rest, str_find(*rest, ' '));
-
-	*rest = str_trim(str_from_index(*rest, word.len));
-	return word;
-}
-
-static bool is_exception(struct str text)
-{
-	const struct str prefix = STR(SETTINGS_UNLESS_COMMANDS);
-
-	return graphql_is_name(
-		str_from_index(text, str_starts_with(text, prefix) ? prefix.len : 0));
-}
-
-/* False unless it is empty, or `unless` and names. `out` has room for all its words. */
-static bool read_unless(struct str rest, struct text_list *out)
-{
-	if (!rest.len)
-		return true;
-	if (!str_equal(take_word(&rest), STR("unless")))
-		return false;
-	do {
-		out->texts[out->count] = take_word(&rest);
-	} while (is_exception(out->texts[out->count++]) && rest.len);
-	return is_exception(out->texts[out->count - 1]);
-}
-
-/* "PATCH /issues/{id} unless comment worklog", "mutation updateIssue" */
-static int read_edit(struct reading *reading, const struct setting *setting,
-		     const struct node *item, struct settings_route *out)
-{
-	struct arena *mem = &reading->settings->mem;
-	struct str text = arena_str(mem, item->text), rest = text;
-	bool is_mutation = str_equal(take_word(&rest), STR("mutation"));
-	struct str subject = take_word(&rest);
-	struct node route = *item;
-	char shown[QUOTE_SIZE];
-
-	out->unless.texts = arena_alloc(mem, (rest.len / 2 + 1) * sizeof(struct str));
-	if (!text.at || !out->unless.texts)
-		return fail(FAIL_MEMORY);
-	if (!read_unless(rest, &out->unless) || (is_mutation && !graphql_is_name(subject))) {
-		value_report(
-			reading, setting, item->place,
-			"write METHOD PATH or `mutation NAME`, optionally followed by `unless` "
-			"and field names, as in PUT /tickets/{id} unless comment",
-			"has `%s`, which is not an edit", quote(shown, item->text));
-		return 0;
-	}
-	if (is_mutation) {
-		out->mutation = subject;
-		return 0;
-	}
-	route.text = str_trim(str_cut(item->text, text.len - rest.len));
-	return read_route(reading, setting, &route, &out->method, &out->route);
-}
-
 int read_routes(struct reading *reading, const struct setting *setting, struct route_list *member,
 		const struct node *list)
 {
@@ -154,13 +94,11 @@ int read_routes(struct reading *reading, const struct setting *setting, struct r
 		if (!read_is_item(reading, setting, item))
 			continue;
 		*entry = (struct settings_route){.is_new = item->is_new};
-		if (setting->kind == KIND_EDITS)
-			r = read_edit(reading, setting, item, entry);
-		else if (setting->kind == KIND_ROUTES)
+		if (setting->kind == KIND_ROUTES)
 			r = read_route(reading, setting, item, &entry->method, &entry->route);
 		else
 			r = read_path(reading, setting, item, item->text, &entry->route);
-		member->count += entry->route.pattern.len || entry->mutation.len;
+		member->count += entry->route.pattern.len > 0;
 	}
 	return r;
 }

@@ -210,10 +210,8 @@ static void write_type(struct json_writer *json, const struct setting *setting)
 		write_types(json, setting->name, "object", NULL);
 		return;
 	case KIND_HEADER_NAMES:
-	case KIND_EDITS:
 	case KIND_ROUTES:
 	case KIND_ROUTE_PATHS:
-	case KIND_METHODS:
 	case KIND_NETWORKS:
 	case KIND_HEADERS:
 	case KIND_PARTS:

@@ -70,16 +70,7 @@ const struct action *settings_action(const struct settings *settings, struct str
 		if (str_equal(settings->actions[i].name, name))
 			return &settings->actions[i];
 	}
-	return settings_is_approve_action(name) ? settings_approve_action(settings) : NULL;
-}
-
-bool settings_protects(const struct settings *settings, struct str method)
-{
-	for (size_t i = 0; i < settings->protect.count; i++) {
-		if (str_equal(settings->protect.methods[i], method))
-			return true;
-	}
-	return false;
+	return settings_is_approve_action(name) ? settings_approve_action() : NULL;
 }
 
 static bool same_texts(const struct text_list *a, const struct text_list *b)

@@ -134,12 +134,12 @@ static const struct setting general_rows[] = {
 	 .kind = KIND_CHOICE,
 	 .at = IN(accounts.from),
 	 .default_value = "key",
-	 .range = "credential | key | jwt | header | project",
+	 .range = "credential | key | jwt | header",
 	 .help = "Where a listener gets a request's account. `key` uses an API key from "
 		 "`counterfoil key create`, sent as a bearer token or in Counterfoil-Key. `jwt` "
 		 "uses a claim of a verified JWT. `header` uses a header that a trusted proxy "
 		 "sets. `credential` makes each distinct credential an account, without verifying "
-		 "it. `project` exists only in version 1."},
+		 "it."},
 	{.name = "accounts.credential_headers",
 	 .kind = KIND_HEADER_NAMES,
 	 .at = IN(accounts.credential_headers),
@@ -275,13 +275,6 @@ static const struct setting general_rows[] = {
 	 .help = "What to do when the check is inconclusive. `refuse` returns 503, and the caller "
 		 "can retry. `allow` serves the request."},
 
-	{.name = "tokens.required",
-	 .kind = KIND_BOOL,
-	 .at = IN(tokens.required),
-	 .default_value = "true",
-	 .help = "Reject protected requests that have no idempotency key. If false, they are "
-		 "forwarded unprotected. Declared actions always require one unless they are "
-		 "natural."},
 	{.name = "tokens.header",
 	 .kind = KIND_HEADER,
 	 .at = IN(tokens.header),
@@ -307,8 +300,8 @@ static const struct setting general_rows[] = {
 	 .range = "100ms to forever",
 	 .help = "How long a finished operation is stored and replayed. A business key lasts for "
 		 "unique.for instead. A write with an unknown outcome keeps its business key or "
-		 "idempotency key until it is resolved. In version 2, a write that never executed "
-		 "also expires if its client does not retry."},
+		 "idempotency key until it is resolved. A write that never executed also expires "
+		 "if its client does not retry."},
 	{.name = "tokens.tombstones",
 	 .kind = KIND_DURATION,
 	 .at = IN(tokens.tombstones_ms),
@@ -331,23 +324,15 @@ static const struct setting general_rows[] = {
 	 .help = "Maximum number of waiting requests. Further requests get an immediate "
 		 "response."},
 
-	{.name = "protect",
-	 .kind = KIND_METHODS,
-	 .at = IN(protect),
-	 .default_value = "[POST, PATCH]",
-	 .help = "Methods to protect when no action matches. PUT and DELETE requests are also "
-		 "protected if they carry an idempotency key."},
 	{.name = "undeclared",
 	 .kind = KIND_CHOICE,
 	 .at = IN(undeclared),
 	 .default_value = "record",
-	 .range = "protect | pass | deny | record | keyed",
+	 .range = "pass | deny | record | keyed",
 	 .help = "How to handle writes that match no action. `record` sends and records each one, "
-		 "so a retry executes again. `keyed`, which needs version 2, protects those "
-		 "with an idempotency key and records the rest. "
-		 "`pass` only sends them, and `deny` rejects them. "
-		 "Version 2 requires this setting with a stored credential or an approval. "
-		 "`protect`, which deduplicates them, exists only in version 1."},
+		 "so a retry executes again. `keyed` protects those with an idempotency key and "
+		 "records the rest. `pass` only sends them, and `deny` rejects them. It is "
+		 "required with a stored credential or an approval."},
 	{.name = "old_keys",
 	 .kind = KIND_CHOICE,
 	 .at = IN(old_keys),
@@ -357,23 +342,6 @@ static const struct setting general_rows[] = {
 		 "belong to no project. With `own`, a background gateway counts them as this "
 		 "file's. With `ignore`, it does not. With `check`, it looks at where each write "
 		 "went, and rejects a request if that is unclear."},
-	{.name = "without_token",
-	 .kind = KIND_CHOICE,
-	 .at = IN(without_token),
-	 .default_value = "auto",
-	 .range = "auto | generate | observe | refuse",
-	 .help = "How to handle an HTTP write without an idempotency key. `generate` assigns one "
-		 "and detects retries by their content, `observe` assigns one and only reports "
-		 "them, and `refuse` rejects the write. `auto` is generate under `counterfoil "
-		 "run`, "
-		 "and otherwise follows tokens.required."},
-	{.name = "repeat_window",
-	 .kind = KIND_DURATION,
-	 .at = IN(repeat_window_ms),
-	 .default_value = "10m",
-	 .range = "0s to forever",
-	 .help = "How long after an HTTP write an identical request without an idempotency key may "
-		 "be its retry. tokens.retention limits it."},
 	{.name = "reads",
 	 .kind = KIND_ROUTES,
 	 .at = IN(reads),
@@ -396,8 +364,7 @@ static const struct setting general_rows[] = {
 	 .help = "Paths at which WebSockets are allowed. No rule applies to their messages. A path "
 		 "must be listed if there is a rule to bypass: an action, a stored credential, an "
 		 "API key's list of actions or `undeclared: deny`. An upstream with a stored "
-		 "credential has no WebSockets; in version 1, that applies only with "
-		 "proxy.listen."},
+		 "credential has no WebSockets."},
 	{.name = "client_mode",
 	 .kind = KIND_CHOICE,
 	 .at = IN(client_mode),
@@ -412,7 +379,6 @@ static const struct setting general_rows[] = {
 	 .at = IN(error_format),
 	 .range = "problem | json",
 	 .example = "json",
-	 .needs_version_2 = true,
 	 .help = "With `json`, the gateway's errors are sent as application/json unless Accept "
 		 "names application/problem+json. Some SDKs show their text only then. The body "
 		 "is the same. Defaults to `problem`."},

@@ -21,7 +21,6 @@ enum setting_kind {
 	KIND_THREADS,	 /* uint32_t; also the word `cores` */
 	KIND_BOOL,	 /* bool */
 	KIND_CHOICE,	 /* int: index into the words of `range` */
-	KIND_METHODS,	 /* settings.protect */
 	KIND_STATUSES,	 /* uint64_t[8] of struct status_classes */
 	KIND_NETWORKS,	 /* struct network_list */
 	KIND_ROUTE,	 /* struct action: its method and route */
@@ -60,7 +59,6 @@ enum setting_kind {
 	KIND_SELECTION,		/* struct selection */
 	KIND_STRINGS,		/* struct text_list; may be empty or repeat an item */
 	KIND_ENVIRONMENT,	/* struct settings_environment */
-	KIND_EDITS,		/* struct route_list, with mutations and exceptions */
 	KIND_ACCOUNTS,		/* struct account_list */
 	KIND_CLAIMS,		/* struct jwt_requirement * */
 	KIND_CAPS,		/* struct cap_list */
@@ -81,8 +79,6 @@ struct setting {
 	const char *help;	   /* sentences */
 	bool needs_restart;
 	bool is_required;
-	bool needs_version_2;
-	bool is_opt_in;	    /* giving it, even with its default, changes behaviour */
 	bool is_for_routes; /* not required of an action with `tool` */
 };
 

@@ -274,8 +274,8 @@ const struct setting setting_action_rows[] = {
 	 .example = "[project, source_event_id]",
 	 .is_required = true,
 	 .help = "The fields that form the business key. With [invoice_id], each invoice is paid "
-		 "once, whatever the idempotency key. Version 2 takes names, JSON pointers and "
-		 "header:NAME, and rejects a request that lacks one."},
+		 "once, whatever the idempotency key. It takes names, JSON pointers and "
+		 "header:NAME. A request that lacks one is rejected."},
 	{.name = ACTION_PREFIX "unique.for",
 	 .kind = KIND_DURATION,
 	 .at = IN_ACTION(action.unique.for_ms),
@@ -287,11 +287,11 @@ const struct setting setting_action_rows[] = {
 	{.name = ACTION_PREFIX "unique.scope",
 	 .kind = KIND_CHOICE,
 	 .at = IN_ACTION(rules.unique_scope),
-	 .default_value = "account",
+	 .example = "global",
 	 .range = "account | global",
-	 .help = "With `account`, each account has its own business keys. With `global`, all "
-		 "accounts share them, and another account's duplicate is rejected without "
-		 "revealing the original. With unique.per, it is always `account`."},
+	 .help = "With `account`, each account has its own business keys. With `global`, the "
+		 "default, all accounts share them, and another account's duplicate is rejected "
+		 "without revealing the original. With unique.per, it is always `account`."},
 	{.name = ACTION_PREFIX "unique.ignore_case",
 	 .kind = KIND_SELECTION,
 	 .at = IN_ACTION(rules.unique_ignore_case),

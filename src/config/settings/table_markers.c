@@ -106,7 +106,6 @@ const struct setting setting_marker_rows[] = {
 	 .kind = KIND_STRINGS,
 	 .at = offsetof(struct action_draft, rules.probe_command),
 	 .example = "[./find-payment]",
-	 .needs_version_2 = true,
 	 .help = "A program and its arguments, in place of a request and its statuses. It runs in "
 		 "this file's directory, reads the write as JSON, and prints `{\"found\": false}` "
 		 "or `{\"found\": true, \"response\": BODY}`."},
@@ -114,7 +113,6 @@ const struct setting setting_marker_rows[] = {
 	 .kind = KIND_PATTERNS,
 	 .at = IN_ACTION(probe.values),
 	 .example = "'[A-Z0-9-]{1,64}'",
-	 .needs_version_2 = true,
 	 .help = "The values that the search is known to find. An empty result counts as absent "
 		 "only if every searched value matches in full; for a command, every value of "
 		 "unique.by. A mapping must list exactly those, and there '.*' allows any value. "

@@ -22,12 +22,6 @@ const struct setting setting_matching_rows[] = {
 	 .help = "AWS operation, without its service prefix, or JSON-RPC method that the action "
 		 "matches on its route. `fields` describe the whole body. A batch that contains "
 		 "the operation is rejected."},
-	{.name = ACTION_PREFIX "assume_natural",
-	 .kind = KIND_BOOL,
-	 .at = IN_ACTION(action.assumes_natural),
-	 .example = "false",
-	 .help = "Like natural, but --guard and --once override it, and a POST whose path names a "
-		 "read counts as one. config import-openapi writes it."},
 	{.name = ACTION_PREFIX "if_invalid",
 	 .kind = KIND_CHOICE,
 	 .at = IN_ACTION(if_invalid),
@@ -56,7 +50,6 @@ const struct setting setting_matching_rows[] = {
 	 .at = IN_ACTION(rules.unique_per),
 	 .range = "task | content",
 	 .example = "task",
-	 .needs_version_2 = true,
 	 .help = "`task` sends the write once for each task, such as one pull request for `run "
 		 "--task issue-49`. With unique.by, it is sent once for each task and value. "
 		 "`content` is for a write without an ID: an identical request is a retry until a "
@@ -66,7 +59,6 @@ const struct setting setting_matching_rows[] = {
 	 .at = IN_ACTION(action.unique.hold_ms),
 	 .range = "0s to 365d",
 	 .example = "0s",
-	 .needs_version_2 = true,
 	 .help = "With per: content, how long a write with an unknown outcome holds its retries. "
 		 "A later retry is sent, and can make the write twice. Without this setting, "
 		 "retries are held for unique.for, or else until the write is resolved. It cannot "
@@ -75,7 +67,6 @@ const struct setting setting_matching_rows[] = {
 	 .kind = KIND_PARTS,
 	 .at = IN_ACTION(rules.unique_without),
 	 .example = "[upload_id]",
-	 .needs_version_2 = true,
 	 .help = "Route parameters to leave out of the business key, which otherwise contains the "
 		 "whole path. List those that a retry generates anew, such as txn in PUT "
 		 "/send/{txn}."},
@@ -83,7 +74,6 @@ const struct setting setting_matching_rows[] = {
 	 .kind = KIND_STRINGS,
 	 .at = IN_ACTION(rules.may_differ),
 	 .example = "[memo, /lines/*/note]",
-	 .needs_version_2 = true,
 	 .help = "Body and query fields that a retry may change, such as memo or /items/*/note. "
 		 "That retry gets the first result, and its own values are discarded. Requires "
 		 "unique."},
@@ -92,7 +82,6 @@ const struct setting setting_matching_rows[] = {
 	 .at = IN_ACTION(action.finish_ms),
 	 .range = "10ms to 365d",
 	 .example = "10m",
-	 .needs_version_2 = true,
 	 .help = "For this long after a write's first attempt, the gateway itself sends it again "
 		 "whenever its probe proves it absent, even if the client has gone on. The write "
 		 "then comes late, so do not use this if a later write may undo it. Requires "
@@ -101,7 +90,6 @@ const struct setting setting_matching_rows[] = {
 	 .kind = KIND_CAPS,
 	 .at = IN_ACTION(rules.caps),
 	 .example = "[{writes: 100, per: hour}]",
-	 .needs_version_2 = true,
 	 .help = "Limits on each account's new writes of this action, by number or by amount. A "
 		 "write must fit all of them, or it gets 429. Replays and failed writes do not "
 		 "count."},
@@ -110,39 +98,33 @@ const struct setting setting_matching_rows[] = {
 	 .at = IN_CAP(writes),
 	 .range = "1 to 1000000000",
 	 .example = "100",
-	 .needs_version_2 = true,
 	 .help = "Maximum number of writes in a period."},
 	{.name = CAP_PREFIX "per",
 	 .kind = KIND_CHOICE,
 	 .at = IN_CAP(per),
 	 .range = "minute | hour | day",
 	 .example = "hour",
-	 .needs_version_2 = true,
 	 .help = "The cap's period, which starts on the full minute, hour or day in UTC."},
 	{.name = CAP_PREFIX "amount",
 	 .kind = KIND_PART,
 	 .at = IN_CAP(amount),
 	 .example = "amount",
-	 .needs_version_2 = true,
 	 .help = "Money field to add up, instead of counting writes."},
 	{.name = CAP_PREFIX "max",
 	 .kind = KIND_NUMBER,
 	 .at = IN_CAP(max),
 	 .example = "500000",
-	 .needs_version_2 = true,
 	 .help = "Maximum sum of `amount` in a period, in minor units (cents)."},
 	{.name = CAP_PREFIX "currency",
 	 .kind = KIND_TEXT,
 	 .at = IN_CAP(currency),
 	 .example = "EUR",
-	 .needs_version_2 = true,
 	 .help = "Currency of `max`. Defaults to the field's fixed currency. An amount in a "
 		 "currency that no cap lists gets 422."},
 	{.name = ACTION_PREFIX "succeeded_when",
 	 .kind = KIND_CONDITIONS,
 	 .at = IN_ACTION(action.response.succeeded_when),
 	 .example = "[{status: 201, at: /id}]",
-	 .needs_version_2 = true,
 	 .help = "What a success looks like, as in [{status: 201, at: /id}]. A response below 400 "
 		 "that matches no condition, such as a maintenance page, leaves the outcome "
 		 "unknown. The syntax is that of failed_when."},
@@ -171,7 +153,6 @@ const struct setting setting_matching_rows[] = {
 	 .at = IN_ACTION(action.downstream_key.from),
 	 .range = "gateway | client",
 	 .example = "client",
-	 .needs_version_2 = true,
 	 .help = "With `client`, the gateway forwards the client's own value of "
 		 "downstream_key.header, so the upstream also deduplicates a retry that reaches an "
 		 "empty store. It still generates one if the client sent none, or if an earlier "
@@ -219,14 +200,12 @@ const struct setting setting_matching_rows[] = {
 	 .kind = KIND_ANSWER,
 	 .at = IN_CONDITION(json),
 	 .example = "/id",
-	 .needs_version_2 = true,
 	 .help = "Reads the string at `at` as JSON, and tests the value at this pointer in it, as "
 		 "in {at: /content/0/text, json: /id}."},
 	{.name = CONDITION_PREFIX "rpc_error",
 	 .kind = KIND_TEXT,
 	 .at = IN_CONDITION(rpc_error),
 	 .example = "\"*Too Many Requests*\"",
-	 .needs_version_2 = true,
 	 .help = "Only in a tool's failed_when and unknown_when: match a JSON-RPC error if the "
 		 "first 1 KiB of its message fits this glob. `at` is then optional, and points "
 		 "into the error, as /code does."},

@@ -1,4 +1,4 @@
-/* The rows of the settings table for MCP, and for the repeat detection of actions. */
+/* The rows of the settings table for MCP. */
 #include "config/mcp.h"
 #include "config/settings/table.h"
 
@@ -22,25 +22,6 @@ const struct setting setting_mcp_rows[] = {
 	 .help = "What a tool result with isError means. `final` fails the operation; `unknown` "
 		 "says that the write may have happened. Defaults to unknown with unique, lock, "
 		 "budget or caps, else to final."},
-	{.name = ACTION_PREFIX "repeat_window",
-	 .kind = KIND_DURATION,
-	 .at = IN_ACTION(action.repeat_window_ms),
-	 .range = "0s to forever",
-	 .example = "1h",
-	 .help = "Overrides repeat_window and mcp.repeat_window for this action."},
-	{.name = ACTION_PREFIX "without_token",
-	 .kind = KIND_CHOICE,
-	 .at = IN_ACTION(action.without_token),
-	 .range = "auto | generate | observe | refuse",
-	 .example = "generate",
-	 .help = "Overrides without_token for this action."},
-	{.name = ACTION_PREFIX "repeatable",
-	 .kind = KIND_BOOL,
-	 .at = IN_ACTION(action.is_repeatable),
-	 .default_value = "false",
-	 .help = "Run an HTTP request without an idempotency key again if an identical one got a "
-		 "response, instead of rejecting it as a possible repeat. With proxy.listen, a "
-		 "profile cannot set it."},
 	{.name = ACTION_PREFIX "probe.call",
 	 .kind = KIND_TEXT,
 	 .at = IN_ACTION(action.probe.call),
@@ -65,30 +46,6 @@ const struct setting setting_mcp_rows[] = {
 	 .example = "{ref: \"{ref}\"}",
 	 .help = "Like probe.with, for the lookup."},
 
-	{.name = "mcp.without_token",
-	 .kind = KIND_CHOICE,
-	 .at = IN(mcp.without_token),
-	 .default_value = "generate",
-	 .range = "generate | refuse",
-	 .help = "How to handle an MCP write without an idempotency key. `generate` assigns one "
-		 "and detects retries by their arguments; `refuse` rejects the call."},
-	{.name = "mcp.repeat_window",
-	 .kind = KIND_DURATION,
-	 .at = IN(mcp.repeat_window_ms),
-	 .is_opt_in = true,
-	 .default_value = "10m",
-	 .range = "0s to forever",
-	 .help = "How long after the result of an MCP write was delivered an identical call "
-		 "without an idempotency key is refused as a possible repeat. tokens.retention "
-		 "limits it. Setting it, even to the default, makes every write tool guarded."},
-	{.name = "mcp.confirm_with",
-	 .kind = KIND_CHOICE,
-	 .at = IN(mcp.confirm_with),
-	 .default_value = "tool",
-	 .range = "tool | arguments",
-	 .help = "How a model is told to confirm a possible repeat. `tool` adds one tool to each "
-		 "wrapped server. `arguments` adds counterfoil_operation and counterfoil_retry to "
-		 "the schema of each write tool instead. Both arguments are always accepted."},
 	{.name = "mcp.wait",
 	 .kind = KIND_DURATION,
 	 .at = IN(mcp.wait_ms),
@@ -109,12 +66,6 @@ const struct setting setting_mcp_rows[] = {
 	 .range = "1s to forever",
 	 .help = "How long a background gateway keeps running without a client, a console "
 		 "session, a pending approval or job, or a write that it will send by itself."},
-	{.name = "mcp.call_ids",
-	 .kind = KIND_STRINGS,
-	 .at = IN(mcp.call_ids),
-	 .default_value = "[claudecode/toolUseId]",
-	 .help = "Fields of `_meta` in which a host identifies a tool call. An identical call with "
-		 "a known id is a retry."},
 	{.name = "mcp.origins",
 	 .kind = KIND_STRINGS,
 	 .at = IN(mcp.origins),
@@ -170,35 +121,18 @@ const struct setting setting_mcp_rows[] = {
 	 .kind = KIND_ACCOUNTS,
 	 .at = IN_SERVER(accounts),
 	 .example = "[payroll]",
-	 .help = "Like an upstream's accounts, for a server without `upstream`. Version 2 requires "
-		 "it if env has a stored secret."},
+	 .help = "Like an upstream's accounts, for a server without `upstream`. It is required if "
+		 "env has a stored secret."},
 	{.name = SERVER_PREFIX "same_user",
 	 .kind = KIND_BOOL,
 	 .at = IN_SERVER(same_user),
 	 .example = "true",
-	 .needs_version_2 = true,
 	 .help = "Like an upstream's same_user, for this server's credentials."},
 	{.name = SERVER_PREFIX "read",
 	 .kind = KIND_STRINGS,
 	 .at = IN_SERVER(read),
 	 .example = "[\"search_*\"]",
 	 .help = "Globs for tools that only read. Their calls are not recorded."},
-	{.name = SERVER_PREFIX "repeatable",
-	 .kind = KIND_STRINGS,
-	 .at = IN_SERVER(repeatable),
-	 .example = "[\"mark_*\"]",
-	 .help = "Globs for write tools that run again when an identical call got a response."},
-	{.name = SERVER_PREFIX "idempotent",
-	 .kind = KIND_STRINGS,
-	 .at = IN_SERVER(idempotent),
-	 .example = "[\"set_*\"]",
-	 .help = "Globs for write tools that are harmless to run twice, as with --idempotent."},
-	{.name = SERVER_PREFIX "guard",
-	 .kind = KIND_STRINGS,
-	 .at = IN_SERVER(guard),
-	 .example = "[\"delete_*\"]",
-	 .help = "Globs for write tools whose identical calls need a confirmation. It overrides "
-		 "`repeatable`."},
 	{.name = SERVER_PREFIX "annotations",
 	 .kind = KIND_CHOICE,
 	 .at = IN_SERVER(annotations),
@@ -212,11 +146,5 @@ const struct setting setting_mcp_rows[] = {
 	 .range = "100ms to 24h",
 	 .example = "10m",
 	 .help = "Overrides mcp.timeout for this server."},
-	{.name = SERVER_PREFIX "repeat_window",
-	 .kind = KIND_DURATION,
-	 .at = IN_SERVER(repeat_window_ms),
-	 .range = "0s to forever",
-	 .example = "10m",
-	 .help = "Overrides mcp.repeat_window for this server."},
 };
 const size_t setting_mcp_row_count = sizeof(setting_mcp_rows) / sizeof(setting_mcp_rows[0]);

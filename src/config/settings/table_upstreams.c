@@ -32,19 +32,18 @@ const struct setting setting_upstream_rows[] = {
 	 .example = "[api.example.com]",
 	 .help = "Hosts that `counterfoil run` and the proxy listener intercept and send to this "
 		 "upstream's url. A name without a port covers 443, 80 and the port of url. The "
-		 "default is the host of url, which in version 1 needs a profile."},
+		 "default is the host of url."},
 	{.name = UPSTREAM_PREFIX "accounts",
 	 .kind = KIND_ACCOUNTS,
 	 .at = IN_UPSTREAM(accounts),
 	 .example = "[payroll]",
 	 .help = "Accounts that may use this upstream and read its stored results. Others get 403. "
-		 "The default is `all`, but version 2 requires this setting with a credential or "
+		 "The default is `all`, but this setting is required with a credential or "
 		 "client_certificate."},
 	{.name = UPSTREAM_PREFIX "same_user",
 	 .kind = KIND_BOOL,
 	 .at = IN_UPSTREAM(same_user),
 	 .example = "true",
-	 .needs_version_2 = true,
 	 .help = "Declares that an account's access tokens for this upstream all belong to one "
 		 "user. A retry with a renewed token then gets the stored response instead of 403. "
 		 "Test and live tokens then need separate data directories."},
@@ -53,7 +52,7 @@ const struct setting setting_upstream_rows[] = {
 	 .at = IN_UPSTREAM(pause),
 	 .example = "false",
 	 .help = "Answer new protected writes with 503 not-sent while this upstream gives no "
-		 "definite answers. The default is true in version 2 and false in version 1."},
+		 "definite answers. The default is true."},
 	{.name = UPSTREAM_PREFIX "health",
 	 .kind = KIND_TEXT,
 	 .at = IN_UPSTREAM(health),
@@ -110,12 +109,6 @@ const struct setting setting_upstream_rows[] = {
 	 .help = "Egress proxy for this upstream: an http, https, socks5 or socks5h URL, "
 		 "optionally with user:password@. The http_proxy and https_proxy environment "
 		 "variables are ignored."},
-	{.name = UPSTREAM_PREFIX "without_token",
-	 .kind = KIND_CHOICE,
-	 .at = IN_UPSTREAM(without_token),
-	 .range = "auto | generate | observe | refuse",
-	 .example = "generate",
-	 .help = "Overrides without_token for this upstream and its actions."},
 	{.name = UPSTREAM_PREFIX "preserve_host",
 	 .kind = KIND_BOOL,
 	 .at = IN_UPSTREAM(preserve_host),
@@ -172,15 +165,6 @@ const struct setting setting_upstream_rows[] = {
 	 .at = IN_UPSTREAM(websockets),
 	 .example = "[/events]",
 	 .help = "Adds to the top-level websockets, for this upstream only."},
-	{.name = UPSTREAM_PREFIX "edits",
-	 .kind = KIND_EDITS,
-	 .at = IN_UPSTREAM(edits),
-	 .example = "[\"PATCH /issues/{id} unless comment\", mutation updateIssue]",
-	 .help = "Undeclared writes that only set values, as routes or as `mutation NAME`. A "
-		 "client's retry runs, with or without an idempotency key, but the gateway never "
-		 "resends one itself. `unless` names fields, at any depth, with which the request "
-		 "creates something. commands:NAME counts only a text with a command such as "
-		 "/close."},
 	{.name = UPSTREAM_PREFIX "creates",
 	 .kind = KIND_ROUTES,
 	 .at = IN_UPSTREAM(creates),

@@ -1,8 +1,8 @@
 /*
- * The settings and defaults that differ between the versions of a file.
+ * Refuses the files, settings and options of earlier releases.
  *
- * A setting of the other version is an error, because ignoring it would leave its author relying on
- * protection that does not exist.
+ * Each is an error, because ignoring it would leave its author relying on protection that does not
+ * exist.
  */
 #include "config/settings/version.h"
 
@@ -10,9 +10,8 @@
 
 #include <stdlib.h>
 
-#define ADD_VERSION "add `version: 2`; `counterfoil config upgrade FILE` shows what changes"
-#define USE_UNIQUE  "give the write's action `unique: {by: [FIELD]}` or `unique: {per: task}`"
-#define USE_FOR	    "set how long a business key lasts with the action's unique.for"
+#define USE_UNIQUE "give the write's action `unique: {by: [FIELD]}` or `unique: {per: task}`"
+#define USE_FOR	   "set how long a business key lasts with the action's unique.for"
 #define USE_UNDECLARED                                                                             \
 	"leave such writes to `undeclared: record`, which sends each of them, or declare a route " \
 	"with `natural: true`"
@@ -64,7 +63,11 @@ bool version_is_supported(const struct node *root, struct settings_report *repor
 	if (node && str_equal(node->text, STR("2")))
 		return true;
 	report->lacks_version = !node;
-	if (!node)
+	if (!root->first)
+		report_add(report, root->place,
+			   "`counterfoil config example --starter` prints one to start from",
+			   "the file has no settings");
+	else if (!node)
 		report_add(
 			report, root->place,
 			"convert a file from an earlier release with `counterfoil config upgrade "
@@ -93,44 +96,29 @@ const char *version_replacement(const char *name)
 	return NULL;
 }
 
-bool version_2_has_value(const struct setting *setting, struct str value)
+bool version_refuses_value(struct reading *reading, const struct setting *setting,
+			   const struct node *node)
 {
 	for (size_t i = 0; i < sizeof(retired) / sizeof(retired[0]); i++) {
-		if (retired[i].value && strcmp(setting->name, retired[i].name) == 0 &&
-		    str_equal(value, str_from(retired[i].value)))
-			return false;
+		if (!retired[i].value || strcmp(setting->name, retired[i].name) != 0 ||
+		    !str_equal(node->text, str_from(retired[i].value)))
+			continue;
+		report_add(reading->report, node->place, retired[i].replacement,
+			   "%s: %s does not exist in version 2", retired[i].name, retired[i].value);
+		return true;
 	}
-	return true;
+	return false;
 }
 
-const char *version_2_default(const char *name)
+bool version_admits(struct reading *reading, const char *name, struct node *key)
 {
-	static const char *const defaults[][2] = {
-		{"accounts.from", "key"},
-		{"client_mode", "transparent"},
-		{"undeclared", "record"},
-		{ACTION_PREFIX "unique.scope", "global"},
-	};
+	const char *replacement = name[0] == '-' ? NULL : version_replacement(name);
 
-	for (size_t i = 0; i < sizeof(defaults) / sizeof(defaults[0]); i++) {
-		if (strcmp(name, defaults[i][0]) == 0)
-			return defaults[i][1];
-	}
-	return NULL;
-}
-
-bool version_admits(struct reading *reading, const struct setting *setting, struct node *key)
-{
-	bool is_version_2 = settings_is_version_2(reading->settings);
-	const char *replacement = is_version_2 ? version_replacement(setting->name) : NULL;
-
-	if (is_version_2 ? !replacement : !setting->needs_version_2)
+	if (!replacement)
 		return true;
 	key->value->is_refused = true;
-	if (!is_version_2 && !check_is_refused(reading, "version"))
-		value_report(reading, setting, key->place, ADD_VERSION, "needs a version 2 file");
-	else if (is_version_2 && !key->is_inherited && !reading->is_in_profile)
-		value_report(reading, setting, key->place, replacement,
+	if (!key->is_inherited && !reading->is_in_profile)
+		value_report(reading, &(struct setting){.name = name}, key->place, replacement,
 			     "does not exist in version 2");
 	return false;
 }
@@ -161,21 +149,6 @@ void version_check(struct reading *reading)
 {
 	const char *privilege = find_privilege(reading->settings);
 
-	if (!settings_is_version_2(reading->settings)) {
-		if (reading->settings->protects_keyed && !check_is_refused(reading, "version"))
-			report_add(reading->report, node_at(reading->root, "undeclared")->place,
-				   ADD_VERSION, "undeclared: keyed needs a version 2 file");
-		return;
-	}
-	for (size_t i = 0; i < sizeof(retired) / sizeof(retired[0]); i++) {
-		const struct node *node =
-			retired[i].value ? node_at(reading->root, retired[i].name) : NULL;
-
-		if (node && str_equal(node->text, str_from(retired[i].value)))
-			report_add(reading->report, node->place, retired[i].replacement,
-				   "%s: %s does not exist in version 2", retired[i].name,
-				   retired[i].value);
-	}
 	if (privilege && !check_gives(reading, "undeclared"))
 		report_add(reading->report, check_place(reading, "version"),
 			   "add `undeclared: deny` to allow only the declared writes, or "

@@ -1,4 +1,4 @@
-/* What depends on a file's `version` while it is loaded. Invalid input is reported. */
+/* Refuses what only earlier releases accepted, while a file is loaded. */
 #ifndef CONFIG_SETTINGS_VERSION_H
 #define CONFIG_SETTINGS_VERSION_H
 
@@ -7,16 +7,14 @@
 /* False after a report: the file lacks `version: 2`, so none of its settings may be read. */
 bool version_is_supported(const struct node *root, struct settings_report *report);
 
-/* For the manual: a setting's default in version 2. NULL: it is the one in its row. */
-const char *version_2_default(const char *name);
+/* True after a report: only earlier releases had this keyword. */
+bool version_refuses_value(struct reading *reading, const struct setting *setting,
+			   const struct node *node);
 
-/* False for a keyword that only version 1 allows in this setting. */
-bool version_2_has_value(const struct setting *setting, struct str value);
+/* False for a setting that only earlier releases had. It is reported, unless a profile has it. */
+bool version_admits(struct reading *reading, const char *name, struct node *key);
 
-/* Does the file's version have this setting? One that a profile supplies is skipped silently. */
-bool version_admits(struct reading *reading, const struct setting *setting, struct node *key);
-
-/* The rules of version 2 for the file as a whole, once its actions are checked. */
+/* The rules for the file as a whole, once its actions are checked. */
 void version_check(struct reading *reading);
 
 #endif

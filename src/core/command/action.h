@@ -34,14 +34,6 @@ enum field_type {
 /* Which protocol the gateway speaks to a client. */
 enum client_mode { CLIENT_MODE_AUTO, CLIENT_MODE_NATIVE, CLIENT_MODE_TRANSPARENT };
 
-/* How an HTTP write without an idempotency key is handled. AUTO inherits. */
-enum without_token {
-	WITHOUT_TOKEN_AUTO,
-	WITHOUT_TOKEN_GENERATE,
-	WITHOUT_TOKEN_OBSERVE,
-	WITHOUT_TOKEN_REFUSE,
-};
-
 /* A currency for which an upstream uses a different number of decimal places than ISO 4217. */
 struct currency_override {
 	struct str code; /* upper case */
@@ -127,10 +119,7 @@ struct action {
 	bool is_token_scoped;	  /* a key from either place is prefixed with the action's name */
 	struct str *headers;	  /* names that are part of the fingerprint */
 	size_t header_count;
-	bool is_natural;      /* the service's own id makes it idempotent: no token needed */
-	bool assumes_natural; /* is_natural, but only because of its method or path */
-	int without_token;    /* enum without_token */
-	bool is_repeatable;   /* without a key, an identical request that was answered runs again */
+	bool is_natural; /* the service's own id makes it idempotent: no token needed */
 
 	bool has_statuses; /* else the settings' own */
 	struct status_classes statuses;
@@ -171,8 +160,6 @@ struct action {
 	const char *collides_with; /* another action or tool with that name; or NULL */
 	int errors;		   /* enum tool_errors */
 	bool has_errors;	   /* the file sets `errors` */
-	bool has_repeat_window;
-	int64_t repeat_window_ms;
 
 	struct str realm, lock_realm; /* see realm_account() */
 	struct {

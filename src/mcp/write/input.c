@@ -152,7 +152,7 @@ action_with_approval(struct mcp_call *call, const struct action *declared, const
 	if (action) {
 		struct str path = tool_call_path(server->name, call->tool, &call->editor.mem);
 
-		*action = *settings_approve_action(settings);
+		*action = *settings_approve_action();
 		action->name = arena_printf(&call->editor.mem, SETTINGS_MCP_PREFIX "%.*s",
 					    STR_ARG(str_cut(str_from_index(path, 1), NAME_CUT)));
 	}

@@ -39,10 +39,10 @@ def api():
     server.stop()
 
 
-def file(upstream, version=2, others=(), name='pay', **rules):
+def file(upstream, others=(), name='pay', **rules):
     action = {'route': 'POST /pay', 'unique': {'by': ['order']}, 'fields': FIELDS, **rules}
     return json.dumps({
-        **({'version': 2, 'undeclared': 'deny'} if version == 2 else {}), 'accounts': {'from': 'credential'},
+        'version': 2, 'undeclared': 'deny', 'accounts': {'from': 'credential'},
         'upstreams': {'default': {'url': upstream.url}}, 'audit': AUDIT,
         'actions': {name: {setting: value for setting, value in action.items() if value}, **dict(others)}})
 

@@ -79,7 +79,7 @@ def test_the_starters_comments_work(client_of, upstream, tmp_path):
 def test_mistakes_do_not_lead_to_version_1(tmp_path):
     errors = check(tmp_path, 'version: 2\nundeclared: key\naccounts: {from: keys}\n' + UPSTREAM).stderr
     assert re.findall('; use (.*)', errors) == ['pass | deny | record | keyed', 'credential | key | jwt | header']
-    assert '; pass --config FILE; `counterfoil config example --version 2' in command('serve', cwd=tmp_path).stderr
+    assert '; pass --config FILE; `counterfoil config example --starter' in command('serve', cwd=tmp_path).stderr
 
 
 @pytest.mark.parametrize('server', ['/v1', 'http://127.0.0.1:9000/v1'])

@@ -1,5 +1,6 @@
 """The jira and linear profiles, and what a profile's additions may do to an existing configuration."""
 import json
+import re
 
 import pytest
 
@@ -160,6 +161,6 @@ def test_an_override_of_an_earlier_version_still_loads(tmp_path, profile, action
 def test_every_profile_keeps_its_baseline():
     """An entry that is renamed would be denied where it was allowed."""
     lines = (ROOT / 'src/config/profiles/baseline.txt').read_text().splitlines()
-    entries = [line.removesuffix(' probe').partition(' digest ')[0].split(' ', 1)
+    entries = [re.sub(r' probe$|( \w{16})? digest .*', '', line).split(' ', 1)
                for line in lines if not line.startswith('#')]
     assert [entry for name, entry in entries if entry not in (ROOT / 'profiles' / f'{name}.yaml').read_text()] == []

@@ -58,11 +58,10 @@ def test_each_command_shows_its_options():
         assert sorted(re.findall(r'--[\w-]+', listed)) == sorted(re.findall(r'^\.B (--[\w-]+)', text, re.M)), name
 
 
-@pytest.mark.parametrize('page, prefix', [
-    ('docs/reference/configuration.md', ''), ('docs/reference/cli.md', ''), ('examples/gate.yaml', '#   ')])
-def test_the_version_2_file_of_a_generated_page_is_valid(page, prefix, tmp_path):
-    files = re.findall(rf'^{prefix}version: 2\n(?:{prefix}.*:.*\n)+', (ROOT / page).read_text(), re.M)
+@pytest.mark.parametrize('page', ['docs/reference/configuration.md', 'docs/reference/cli.md'])
+def test_the_version_2_file_of_a_generated_page_is_valid(page, tmp_path):
+    files = re.findall(r'^version: 2\n(?:.*:.*\n)+', (ROOT / page).read_text(), re.M)
     assert files
     for shown in files:
-        (tmp_path / 'file.yaml').write_text(re.sub(f'(?m)^{prefix}', '', shown))
+        (tmp_path / 'file.yaml').write_text(shown)
         assert subprocess.check_output([BINARY, 'config', 'check', tmp_path / 'file.yaml']).endswith(b'is valid\n')

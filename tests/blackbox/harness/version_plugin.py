@@ -12,7 +12,7 @@ ON_BOTH_KEYS = ('blackbox/accounts/*', 'blackbox/approvals/*', 'blackbox/audit/*
 
 
 def pytest_configure(config):
-    config.addinivalue_line('markers', 'idempotency_keys: on version 2, the harness adds no business keys')
+    config.addinivalue_line('markers', 'idempotency_keys: the harness adds no business keys')
     config.addinivalue_line('markers', 'business_keys: runs only with the business keys that the harness adds')
     config.addinivalue_line('markers', 'second_kind_of_key: set by the harness, so that a sample can thin it')
 

@@ -53,7 +53,7 @@ def file_text(settings, version):
 
 
 def upgraded(settings, version):
-    """Version 2 settings that protect the same writes, for the same clients."""
+    """Completes settings so that every POST is protected, and callers need no API key."""
     settings = {'version': 2, **settings}
     settings.setdefault('accounts', {}).setdefault('from', 'credential')
     actions = settings.setdefault('actions', {})
@@ -65,7 +65,7 @@ def upgraded(settings, version):
     profile = settings['upstreams'].get('default', {}).get('profile')
     if not profile:
         settings.setdefault('client_mode', 'auto')
-    if settings.get('undeclared', 'protect') == 'protect':
+    if 'undeclared' not in settings:
         settings['undeclared'] = 'record'
         if not profile:
             actions.update({name: {'route': f'POST {path}'} for name, path in OTHER_WRITES.items()})

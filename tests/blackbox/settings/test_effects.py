@@ -18,12 +18,9 @@ from . import action_rows, recovery_rows, upstream_rows  # noqa: F401
 from .steps import ROWS
 
 COLUMNS = ('run', 'serve', 'proxy')
-# contract/ tests these with their servers and programs.
-ELSEWHERE = {ACTION + name for name in ('failed_when.*.json', 'failed_when.*.rpc_error', 'probe.command',
-                                        'probe.values')}
-# version_1/ has their rows.
-RETIRED = {*(ACTION + name for name in ('assume_natural', 'repeat_window', 'repeatable', 'without_token')),
-           *(UPSTREAM + name for name in ('creates', 'edits', 'without_token'))}
+# contract/ tests these with their servers and programs, and fleet/ tests `creates`.
+ELSEWHERE = {UPSTREAM + 'creates', *(ACTION + name for name in ('failed_when.*.json', 'failed_when.*.rpc_error',
+                                                                'probe.command', 'probe.values'))}
 QUICK_EVERY = 97  # of the cells, so that `make test` has some of each column
 
 
@@ -63,7 +60,7 @@ def test_every_setting_has_a_row():
              UPSTREAM[:-1]: schema['properties']['upstreams']['additionalProperties'],
              ACTION + 'fields.*': schema['$defs']['field']}
     settings = {each for path, root in roots.items() for each in settings_in(root, path)} - set(roots)
-    assert len(settings) > 200 and sorted(settings - {row.setting for row in ROWS} - ELSEWHERE - RETIRED) == []
+    assert len(settings) > 200 and sorted(settings - {row.setting for row in ROWS} - ELSEWHERE) == []
 
 
 def cells(rows, columns):

@@ -3,7 +3,7 @@
  * pattern is one that it would guard, and its key does not depend on the order of the fields.
  */
 #include "base/err.h"
-#include "config/named.h"
+#include "config/named_pattern.h"
 #include "core/rules/named_key.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);

@@ -7,7 +7,7 @@ foreach file : [
     'check/test_reports.c',
     'check/test_rules.c',
     'openapi/test_import.c',
-    'profiles/test_targets.c',
+    'profiles/test_digests.c',
     'settings/test_actions.c',
     'settings/test_indexes.c',
     'settings/test_named.c',
@@ -20,14 +20,6 @@ foreach file : [
   subject = fs.stem(file).substring(5)
   test('config ' + subject,
     executable('test_config_' + subject, file, dependencies: unit_dep),
-    env: {'EXAMPLES': meson.project_source_root() / 'examples'},
-    suite: 'unit')
-endforeach
-
-foreach subject : ['import', 'settings']
-  test('config version 1 ' + subject,
-    executable('test_config_version_1_' + subject, 'version_1/test_' + subject + '.c',
-      dependencies: unit_dep),
     env: {'EXAMPLES': meson.project_source_root() / 'examples'},
     suite: 'unit')
 endforeach

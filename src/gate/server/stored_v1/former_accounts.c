@@ -8,7 +8,6 @@
 #include "gate/server/stored_v1/former_accounts.h"
 
 #include "base/err.h"
-#include "config/named.h"
 #include "gate/server/documents.h"
 
 #include <endian.h>

@@ -13,8 +13,7 @@
 static struct settings *import(const char *document)
 {
 	struct import_rule rule = {.lines = STR("    unique: {by: [id]}\n")};
-	const struct import_options options = {
-		.is_version_2 = true, .rules = &rule, .rule_count = 1};
+	const struct import_options options = {.rules = &rule, .rule_count = 1};
 	struct rule_part id = {.name = STR("id"), .pointer = STR("/id")};
 	struct settings *settings = NULL;
 	struct settings_report report;
@@ -32,7 +31,6 @@ static struct settings *import(const char *document)
 	settings_report_fini(&report);
 	buf_fini(&text);
 	assert_int_equal(r, 0);
-	assert_true(settings_is_version_2(settings));
 	return settings;
 }
 
@@ -91,7 +89,7 @@ static void paths_that_cannot_be_routes_are_left_out(void **state)
 
 static void other_documents_are_refused(void **state)
 {
-	static const struct import_options options = {.is_version_2 = true};
+	static const struct import_options options;
 	static const struct {
 		const char *text, *what;
 	} cases[] = {

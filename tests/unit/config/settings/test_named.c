@@ -1,5 +1,5 @@
-/* Shows how an --only pattern is read, which requests fit it, and which of them share a key. */
-#include "config/named.h"
+/* Shows how a pattern with `by` is read, which requests fit it, and which of them share a key. */
+#include "config/named_pattern.h"
 #include "core/rules/named_key.h"
 
 #include <setjmp.h>
@@ -127,15 +127,17 @@ static void a_pattern_with_a_mistake_is_refused(void **state)
 					   "POST /a by a for",
 					   "POST /a by a for 0s",
 					   "POST /a/{id} by a",
-					   "op: by a",
-					   "POST /pay by other"};
-	char list[REQUEST_PATTERNS_SIZE] = "";
+					   "op: by a"};
+	struct named_pattern named;
+	struct arena mem;
 
-	assert_null(named_list_add(list, STR(" POST /pay  by for, by  for forever ")));
+	arena_init(&mem, MEMORY);
+	assert_null(named_pattern_read(STR(" POST /pay  by for, by  for forever "), &mem, &named));
 	for (size_t i = 0; i < COUNT(rows); i++) {
-		if (!named_list_add(list, str_from(rows[i])))
+		if (!named_pattern_read(str_from(rows[i]), &mem, &named))
 			fail_msg("%s", rows[i]);
 	}
+	arena_fini(&mem);
 }
 
 int main(void)

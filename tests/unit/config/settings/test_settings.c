@@ -325,7 +325,7 @@ static char *written_by(void (*write)(FILE *out), size_t *out_len)
 static void the_example_changes_nothing(void **state)
 {
 	size_t len;
-	char *text = written_by(settings_write_example_version_2, &len);
+	char *text = written_by(settings_write_example, &len);
 	struct settings *settings;
 
 	*strstr(text, "undeclared: keyed") = '#'; /* which is not the default */
@@ -343,7 +343,7 @@ static void the_examples_comments_are_settings(void **state)
 	static const char *const commented[] = {"# tls:\n", "# admin_tls:\n",	  "# certificate: ",
 						"# key: ",  "# trusted_proxies:", "# ca_file: "};
 	size_t len;
-	char *text = written_by(settings_write_example_version_2, &len);
+	char *text = written_by(settings_write_example, &len);
 	char *empty_list = strstr(text, "trusted_proxies: []");
 	struct settings *settings;
 
@@ -381,7 +381,7 @@ static bool is_commented_setting(const char *line)
 static void the_examples_actions_are_right(void **state)
 {
 	size_t len;
-	char *text = written_by(settings_write_example_version_2, &len);
+	char *text = written_by(settings_write_example, &len);
 	const char *line = strstr(text, "\n# actions:\n");
 	struct settings *settings;
 	struct buf actions;
@@ -400,7 +400,7 @@ static void the_examples_actions_are_right(void **state)
 	buf_append_str(&actions, STR("upstreams: {crm: {url: 'http://127.0.0.1:9/mcp'}}\n"));
 	buf_append_byte(&actions, '\0');
 	settings = parse(actions.at);
-	assert_int_equal(settings->action_count, 13);
+	assert_int_equal(settings->action_count, 12);
 	assert_int_equal(settings->mcp.server_count, 2);
 	assert_int_equal(settings->actions[0].field_count, 8);
 	assert_int_equal(settings->actions[1].response.failed_when.count, 2);
@@ -413,7 +413,7 @@ static void the_examples_actions_are_right(void **state)
 static void every_row_is_written_about(void **state)
 {
 	size_t example_len, manual_len, count = 0;
-	char *example = written_by(settings_write_example_version_2, &example_len);
+	char *example = written_by(settings_write_example, &example_len);
 	char *manual = written_by(settings_write_manual, &manual_len);
 	struct settings_row row;
 
