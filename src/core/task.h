@@ -52,41 +52,4 @@ struct task_attempt {
 	struct str task, attempt;
 };
 
-/* The top bits of an attempt's number, by which alias_task_mark() knows it. */
-enum { ATTEMPT_TAG = 0x6a0b, ATTEMPT_TAG_SHIFT = 48 };
-
-/* Many tasks may call an attempt "1", so the task is a part of the run's number. */
-static inline struct task_run task_run_of_attempt(struct str account, struct task_attempt named)
-{
-	struct task_run result = task_run_of(TASK_OF_RUN, account, named.task, named.attempt);
-	uint64_t digest = (uint64_t)(result.run ^ hash_to_int(named.task));
-
-	result.run = (int64_t)((uint64_t)ATTEMPT_TAG << ATTEMPT_TAG_SHIFT |
-			       digest >> (64 - ATTEMPT_TAG_SHIFT) | 1);
-	result.is_exact = true;
-	return result;
-}
-
-/* What a later run does about a write. Numbers from 5 are stored (see store/blocking.h). */
-enum task_memory {
-	TASK_UNCLEAR,	  /* such as a 302; the ordinary rule decides */
-	TASK_CREATION,	  /* replays it, and may hold different writes to its route until then */
-	TASK_READ,	  /* it has a key, but is a read; stored as TASK_UNCLEAR */
-	TASK_SUCCESS = 5, /* replays it */
-	TASK_SIGN_IN,	  /* sends it again */
-	TASK_FAILURE,	  /* likewise */
-};
-
-/* What stands against replaying the write that a claim met. */
-enum task_obstacle {
-	TASK_REPLAYABLE,
-	TASK_DIFFERS, /* it is only on the same route, and this run has not replayed it */
-	TASK_OTHER_KEY,
-	TASK_DELETED,
-	TASK_REPLAYED,	 /* this run has just had its result, and the write is guarded */
-	TASK_NOT_STORED, /* its response */
-	TASK_ERROR,	 /* its protocol calls its result an error, but it may have taken effect */
-	TASK_NEW_PATH,	 /* a retried tool call writes elsewhere before it has reached it */
-};
-
 #endif

@@ -16,7 +16,7 @@ enum blocking_kind {
 	BLOCKING_GUARDED = 1, /* until an operator lets it be repeated */
 	BLOCKING_WINDOW = 2,
 	BLOCKING_IDEMPOTENT = 3,
-	BLOCKING_REPEATED = 4, /* the store's: the repeat that an operator allowed was claimed */
+	BLOCKING_REPEATED = 4, /* version 1: the repeat that an operator allowed was claimed */
 };
 
 struct store_blocking {
@@ -26,7 +26,7 @@ struct store_blocking {
 
 /*
  * Stored in origin.flags: the kind in three bits, and above it for_ms in units, rounded up.
- * A completed write blocks nothing, and may have its enum task_memory in place of the kind.
+ * A completed write blocks nothing, and version 1 may have stored a kind above 4 in it.
  */
 enum { BLOCKING_KIND_SHIFT = 32, BLOCKING_TIME_SHIFT = 35, BLOCKING_UNIT_MS = 100 };
 

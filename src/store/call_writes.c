@@ -3,24 +3,6 @@
 
 #include "core/rules/tool_call.h"
 
-struct str call_writes_encode(const struct operation_id *ids, size_t count, struct arena *mem)
-{
-	char text[sizeof(CALL_WRITES_PREFIX) + (size_t)CALL_WRITES_MAX * (OPERATION_ID_TEXT + 1)] =
-		CALL_WRITES_PREFIX;
-	size_t len = strlen(text);
-	struct str copy;
-
-	if (!count)
-		return STR("");
-	for (size_t i = 0; i < count && i < CALL_WRITES_MAX; i++) {
-		operation_id_write(&ids[i], text + len);
-		len += OPERATION_ID_TEXT;
-		text[len++] = ',';
-	}
-	copy = arena_str(mem, str_of(text, len - 1));
-	return copy.at ? copy : STR("");
-}
-
 struct str call_writes_of(const struct store_operation *operation)
 {
 	return str_equal(operation->method, STR(TOOL_CALL_METHOD)) &&

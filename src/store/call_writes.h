@@ -1,6 +1,6 @@
 /*
- * The HTTP writes that a wrapped server made during a tool call. A tool call has no resource of its
- * own, unless its action reads one, so that field of its operation lists them.
+ * The HTTP writes that a wrapped server made during a tool call. Version 1 listed them in the
+ * `resource` of the call's operation.
  */
 #ifndef STORE_CALL_WRITES_H
 #define STORE_CALL_WRITES_H
@@ -11,9 +11,6 @@
 #define CALL_WRITES_PREFIX "counterfoil-writes:"
 
 enum { CALL_WRITES_MAX = 16 };
-
-/* Empty if there are none, or without memory. */
-struct str call_writes_encode(const struct operation_id *ids, size_t count, struct arena *mem);
 
 /* The operation IDs, separated by commas; empty if it lists none. */
 struct str call_writes_of(const struct store_operation *operation);

@@ -17,7 +17,6 @@
 #include "store/history.h"
 #include "store/named.h"
 #include "store/record.h"
-#include "store/repeat.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -51,14 +50,12 @@ enum store_kind {
 	STORE_APPROVALS, /* a page of questions, those that wait first, each of both newest first */
 	STORE_NOTICES,	 /* what is to be told of questions, and due; see `notices` */
 	STORE_NOTICED,	 /* it has been told, or is to be told again then */
-	STORE_NOTIFY_HOLD,  /* store the notification of the restore hold, once for each restore */
-	STORE_PREVIEW,	    /* see store_preview(); lazy */
-	STORE_HELD_PREVIEW, /* see store_held_preview(); lazy */
-	STORE_LINK,	    /* see store_link(); lazy */
-	STORE_REQUESTS,	    /* a page of clients' attempts; see store_requests */
-	STORE_PURGE,	    /* forget what has expired, a bounded number at a time */
-	STORE_SURVEY,	    /* count a page of unknown operations; see store_survey */
-	STORE_CAPS,	    /* a page of the caps that are in use, by the end of their period */
+	STORE_NOTIFY_HOLD, /* store the notification of the restore hold, once for each restore */
+	STORE_PREVIEW,	   /* see store_preview(); lazy */
+	STORE_REQUESTS,	   /* a page of clients' attempts; see store_requests */
+	STORE_PURGE,	   /* forget what has expired, a bounded number at a time */
+	STORE_SURVEY,	   /* count a page of unknown operations; see store_survey */
+	STORE_CAPS,	   /* a page of the caps that are in use, by the end of their period */
 	STORE_COUNT_STATES,
 	STORE_KEEP,   /* keep `document`, in place of the one that had its kind and name */
 	STORE_DROP,   /* forget the document of that kind and name */
@@ -69,8 +66,7 @@ enum store_kind {
 	STORE_ERASE,  /* erase the data key of an epoch that has ended. STORE_LOST: it has not;
 			 STORE_EXISTS: it is erased; STORE_ABSENT: there is no such epoch */
 
-	STORE_DELIVERED, /* a caller was given the result of operation.id; see store_repeat */
-	STORE_PERMIT, /* the next request that is identical to operation.id runs as a new one; see
+	STORE_PERMIT, /* operation.id no longer stops its repeat; see `frees_key` and
 			 `administration`. STORE_LOST: it is still in progress */
 
 	STORE_ERASE_OPERATION, /* see store_erasure */
@@ -171,18 +167,6 @@ struct store_forwarded_key {
 };
 
 /*
- * For a claim whose user also owns the other accounts, as in a run. If it has the key and request
- * of a lost operation, it is a retry under any credential: STORE_CREDENTIAL_CHANGED.
- */
-struct store_one_user {
-	struct repeat_decision *decision; /* NULL: it does not apply. Out: REASON_SAME_USER */
-	struct operation_id other;	  /* out: the operation that this decision is about */
-	bool observes;			  /* such a retry is claimed all the same */
-	const struct operation_id *lost;  /* no client has their results; unknown ones count too */
-	size_t lost_count;
-};
-
-/*
  * STORE_CLAIM. In: operation (account, token, fingerprint, method, path, action, upstream,
  * retry_of, is_dispatched, and `state` unless it is to be running) and the attempt that begins.
  *
@@ -203,14 +187,8 @@ struct store_claim {
 	struct rule_facts rules;
 	const struct rule_facts *legacy_rules; /* under the caller's earlier account; or NULL */
 	struct store_declared *declared;       /* in and out; or NULL */
-	const struct store_named *named;       /* or NULL */
 	const struct old_keys *old_keys;       /* see logic/keys/old_keys.h; or NULL */
 	struct store_request request;	       /* if it is to be stored */
-	struct store_repeat repeat;
-	struct str marker; /* of its task; or empty */
-	/* Settles it at once, as an item that a scan found. STORE_LOST: its marker is known. */
-	const struct store_command *import;
-	bool is_provisional; /* an import of unknown content, which a later one may replace */
 	struct store_blocking blocking; /* should it become unknown; its rules may override this */
 	/* The key that an earlier release derived for this request; or empty. It is looked up if
 	 * operation.token is not stored, and never stored itself. */
@@ -218,12 +196,9 @@ struct store_claim {
 	struct store_origin former_origin; /* likewise for operation.origin; or zero */
 	/* A digest of the request, if its probe searches by the client's key; otherwise 0. */
 	int64_t probed_request;
-	struct store_one_user one_user;
-	bool is_version_2;     /* so repeat detection does not apply */
-	bool may_be_forbidden; /* it is in a task, and not merely observed */
-	bool acknowledges;     /* its client gets a 2xx at once if the write has to wait */
-	bool is_held;	       /* with must_not_send: a new write is not queued either */
-	bool must_not_send;    /* STORE_PAUSED if its caller would send a new write now */
+	bool acknowledges;  /* its client gets a 2xx at once if the write has to wait */
+	bool is_held;	    /* with must_not_send: a new write is not queued either */
+	bool must_not_send; /* STORE_PAUSED if its caller would send a new write now */
 	bool needs_key;	  /* it may retry or correct its key's operation, but not take a free key */
 	bool may_pick_up; /* a queued operation with this fingerprint becomes running */
 	bool resends;	  /* so does an unknown one, which the upstream deduplicates */
@@ -231,7 +206,6 @@ struct store_claim {
 	size_t term_count;
 	bool is_correction;	      /* it takes the key from the refused operation.retry_of */
 	struct operation_id replaces; /* or from this failed or cancelled one; zero: none */
-	bool is_edit;		      /* or, by --idempotent, from an identical unknown one */
 	struct store_key_sharing key_sharing;
 	struct store_forwarded_key forwarded_key;
 	struct store_definition_check definitions;
@@ -244,11 +218,6 @@ struct store_claim {
 	/* out */
 	bool did_pick_up;   /* it existed, and is now the caller's */
 	bool lacks_preview; /* STORE_EXISTS: it is unknown, and has no request preview */
-	int64_t permitted;  /* the key of the operation whose STORE_PERMIT it used; or 0 */
-	enum named_relation relation; /* with STORE_REUSED or STORE_FOREIGN */
-	bool has_named_owner;	      /* a named key decided `relation`, and not only the account */
-	bool has_own_old_key;	      /* its idempotency key leads to a KEY_OWN operation */
-	struct store_earlier earlier;
 	/* With STORE_EXISTS, unless it is a plain retry: the refused operations that had the key
 	 * before, newest first and with their responses. */
 	struct store_operation **predecessors;
@@ -301,9 +270,6 @@ struct store_move {
 	bool has_short_hold;  /* settle: action_has_short_hold() */
 	bool is_unauthorized; /* settle: the upstream rejected the client's own credential */
 	bool is_untried;      /* settle by EVENT_NOT_SENT: no send was tried, so none is counted */
-	enum task_memory task_memory; /* settle: by the response of a task's write */
-	bool has_error, is_named;     /* settle: see TASK_ERROR and store_task */
-	int64_t handle;		      /* settle: the result is this store_handle_of(); or 0 */
 };
 
 /* What a client is about to learn of its write; see logic/pending/reported.h. */
@@ -327,9 +293,9 @@ struct store_find {
 	bool withdraws_report; /* its client has left before it got that */
 
 	/* out */
-	struct str preview;	  /* with_preview: the request preview; or empty */
-	struct str held_previews; /* with_preview: lines of store_held_preview(), newest first */
-	struct store_request request;	/* by id, if one is stored */
+	struct str preview;	      /* with_preview: the request preview; or empty */
+	struct str held_previews;     /* with_preview: requests that version 1 held, newest first */
+	struct store_request request; /* by id, if one is stored */
 	struct store_attempt *attempts; /* oldest first */
 	size_t attempt_count;
 	struct operation_id *retries; /* operations that name this one as retry_of */
@@ -570,10 +536,8 @@ struct store_command {
 	struct store_approval approval;	  /* its approval request */
 	struct store_rule_view view;	  /* out: its business key, lock and budget */
 	uint64_t fence;			  /* out: the fencing token to send it with */
-	enum permit_use permit;		  /* of a STORE_PERMIT: out; in for freed_keys_add() */
-	bool spares_replay;		  /* permit: STORE_EXISTS instead of PERMIT_REPLACEMENT */
 	bool frees_key; /* permit: free its business key instead. STORE_EXISTS: it holds none */
-	bool spans_accounts; /* STORE_LINK, with_repeats: a duplicate may be of another account */
+	bool spans_accounts; /* with_repeats: a duplicate may be of another account */
 	bool with_repeats;   /* find, list: read operation.repeats */
 	enum job_poll poll;  /* postpone of a running job of version 2 */
 	struct store_finish finish;
@@ -589,8 +553,7 @@ struct store_command {
 		struct store_lapse lapse;
 		struct store_notices notices;
 		struct store_noticed noticed;
-		struct str preview;	     /* STORE_PREVIEW, STORE_HELD_PREVIEW */
-		struct operation_id earlier; /* STORE_LINK */
+		struct str preview; /* STORE_PREVIEW */
 		struct store_requests requests;
 		struct store_purge purge;
 		struct store_erasure erasure;
@@ -600,7 +563,6 @@ struct store_command {
 		struct store_kept kept;
 		struct store_administration administration; /* tell, acknowledge, permit */
 		struct store_epoch epoch;		    /* STORE_ROTATE, STORE_ERASE */
-		struct store_receipt receipt;
 		struct store_snapshot snapshot;
 		struct {
 			struct store_page page;

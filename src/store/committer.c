@@ -23,7 +23,6 @@
 #include <sys/param.h>
 
 enum {
-	DELIVERY_WAIT_US = 2000,
 	GATHER_MIN = 16, /* with fewer writers, a batch starts at once */
 	GATHER_MAX = 64, /* a larger batch saves little more */
 	GATHER_WAIT_MAX_US = 4000,
@@ -300,17 +299,6 @@ int64_t committer_due_ms(const struct store *store)
 	return sooner(sooner(deferred_due_ms(store), tidy_ms), busy_due_ms(store));
 }
 
-/* No client waits for a delivery mark, so it can share the fsync of the client's next claim. */
-static bool has_only_deliveries(const struct store *store)
-{
-	for (const struct store_command *command = store->queue.first; command;
-	     command = command->next) {
-		if (command->kind != STORE_DELIVERED)
-			return false;
-	}
-	return store->queue.count && !store->engine->is_shared;
-}
-
 /* Sleep until something arrives, or for `us` unless that is negative. Under the lock. */
 static void wait_for_work(struct store *store, int64_t us)
 {
@@ -377,8 +365,6 @@ static bool take(struct store *store, struct chain *out_batch, struct chain *out
 	gather(store);
 	while ((!store->is_closing || store->busy.count) && committer_due_ms(store) != 0)
 		wait_for_work(store, MIN(committer_due_ms(store), INT32_MAX) * 1000);
-	if (has_only_deliveries(store))
-		wait_for_work(store, DELIVERY_WAIT_US);
 	chain_move(out_refused, &store->refused);
 	take_batch(store, &store->queue, out_batch);
 	notes = store->new_notes;

@@ -25,8 +25,7 @@ enum {
 bool command_is_lazy(const struct store_command *command)
 {
 	return command->kind == STORE_NOTE || command->kind == STORE_TELL ||
-	       command->kind == STORE_AMEND || command->kind == STORE_PREVIEW ||
-	       command->kind == STORE_HELD_PREVIEW || command->kind == STORE_LINK;
+	       command->kind == STORE_AMEND || command->kind == STORE_PREVIEW;
 }
 
 /* `unwritten` already counts the note. False: too many wait, wherever they are. */

@@ -11,9 +11,8 @@
 #define ATTEMPT_NO_RESPONSE_NOTE "rejected with response-not-retained"
 
 enum {
-	STORE_DUPLICATE_STEPS = 8,    /* identical operations examined before one, and after it */
-	STORE_HELD_REQUESTS_MAX = 16, /* previews kept with one operation */
-	STORE_HELD_BYTES_MAX = 128 * 1024, /* of those together */
+	STORE_DUPLICATE_STEPS = 8, /* identical operations examined before one, and after it */
+	STORE_HELD_BYTES_MAX = 128 * 1024, /* of the held requests that one operation keeps */
 	STORE_REFUSALS_MAX = 8,		   /* different ones that are named for one operation */
 	STORE_REQUESTS_MAX = 4096,	   /* in one page of STORE_REQUESTS */
 };

@@ -185,8 +185,7 @@ void store_amend(struct store *store, const struct store_amendment *amendment)
 	store_submit(store, command);
 }
 
-static void submit_preview(struct store *store, enum store_kind kind, const struct operation_id *id,
-			   struct str preview)
+void store_preview(struct store *store, const struct operation_id *id, struct str preview)
 {
 	struct store_command *command = calloc(1, sizeof(*command) + preview.len);
 	char *at;
@@ -194,49 +193,8 @@ static void submit_preview(struct store *store, enum store_kind kind, const stru
 	if (!command)
 		return;
 	at = (char *)(command + 1);
-	command->kind = kind;
+	command->kind = STORE_PREVIEW;
 	command->operation.id = *id;
 	command->preview = pack(&at, preview);
 	store_submit(store, command);
-}
-
-void store_preview(struct store *store, const struct operation_id *id, struct str preview)
-{
-	submit_preview(store, STORE_PREVIEW, id, preview);
-}
-
-void store_held_preview(struct store *store, const struct operation_id *id, struct str line)
-{
-	enum { BACKLOG_BYTES = 8 << 20 }; /* if every waiting note were as large as this one */
-
-	if (line.len < STORE_HELD_BYTES_MAX &&
-	    atomic_load(&store->unwritten) * line.len < BACKLOG_BYTES)
-		submit_preview(store, STORE_HELD_PREVIEW, id, line);
-}
-
-static void submit_link(struct store *store, const struct operation_id *id,
-			const struct operation_id *earlier, bool spans_accounts)
-{
-	struct store_command *command = calloc(1, sizeof(*command));
-
-	if (!command)
-		return;
-	command->kind = STORE_LINK;
-	command->operation.id = *id;
-	command->earlier = *earlier;
-	command->spans_accounts = spans_accounts;
-	store_submit(store, command);
-}
-
-void store_link(struct store *store, const struct operation_id *id,
-		const struct operation_id *earlier, bool spans_accounts)
-{
-	if (!operation_id_equal(id, earlier))
-		submit_link(store, id, earlier, spans_accounts);
-}
-
-/* The mark is stored as a link from the operation to itself. */
-void store_mark_idempotent(struct store *store, const struct operation_id *id)
-{
-	submit_link(store, id, id, false);
 }

@@ -42,10 +42,9 @@ enum origin_flag {
 	ORIGIN_ONE_SENDER =
 		32, /* the key is only a random UUID, found nowhere else in the request */
 
-	/* The store's, see logic/version_1/task.h. They say nothing about the origin. */
-	ORIGIN_TASK = 64, /* it is a write of a task */
-	ORIGIN_TASK_KEPT =
-		128, /* a creation once it completes, or a DELETE: its task remembers it */
+	/* Only version 1 set these. They say nothing about the origin. */
+	ORIGIN_TASK = 64,	/* it is a write of a task */
+	ORIGIN_TASK_KEPT = 128, /* its task remembered it */
 };
 
 /* Its key is meant for the API, so a refusal does not use it up, and leaves no tombstone. */

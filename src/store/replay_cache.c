@@ -126,9 +126,7 @@ static bool is_claim_by_key(const struct store_command *command)
 	if (command->caller.task.len)
 		return false; /* an entry does not know its operation's task */
 	return command->kind == STORE_CLAIM && !command->claim.declared &&
-	       !command->claim.repeat.match && !command->claim.repeat.matches_new_key &&
-	       !command->claim.repeat.task && command->operation.token.len &&
-	       !command->attempt.run.len; /* task_passes_key() */
+	       command->operation.token.len && !command->attempt.run.len;
 }
 
 /* The store leaves out the response after a conflict, and the body when memory is short. */
@@ -136,8 +134,6 @@ static bool is_plain_replay(const struct store_command *command)
 {
 	const struct store_operation *op = &command->operation;
 
-	if (is_claim_by_key(command) && command->claim.has_own_old_key)
-		return false; /* another server's claim can have the same fingerprint */
 	return is_claim_by_key(command) && command->result == STORE_EXISTS &&
 	       op->state == STATE_COMPLETED && !op->is_asked && op->answer.status &&
 	       op->answer.is_kept && op->answer.body.len == op->answer.length;

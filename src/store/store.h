@@ -112,15 +112,11 @@ enum {
 
 	STORE_OUTDATED = 13, /* claim: see store_definition_check */
 
-	STORE_MORE = 24, /* claim in a task: there is more to search, so submit it again */
+	STORE_MORE = 24, /* within the SQLite engine: a search has not filled its page yet */
 
 	STORE_SERVER_UNCLEAR = 25, /* claim: its business key or budget may be another server's */
 
 	STORE_PAUSED = 30, /* claim with must_not_send: nothing was recorded */
-
-	STORE_TASK_TAKEN = 26, /* claim: see store_task.exclusive; `operation` must not be shown */
-
-	STORE_FORBIDDEN = 35, /* claim: `operation`, of its task, was resolved with --no-retry */
 
 	/* claim, or a move that resumes: no operation was recorded or changed. */
 	STORE_OVER_CAP = 40,   /* see `view.cap` */
@@ -245,22 +241,6 @@ void store_amend(struct store *store, const struct store_amendment *amendment);
  * for it, and it is dropped like a note. Any thread.
  */
 void store_preview(struct store *store, const struct operation_id *id, struct str preview);
-
-/*
- * Likewise for a request that the operation held. `line` has no line break, and replaces an older
- * one that is the same up to its first comma. It is dropped while the store is behind.
- */
-void store_held_preview(struct store *store, const struct operation_id *id, struct str line);
-
-/*
- * Marks two operations as duplicates if their requests are identical. With `spans_accounts`, the
- * caller has compared them. Does nothing if they are the same operation. Lazy; any thread.
- */
-void store_link(struct store *store, const struct operation_id *id,
-		const struct operation_id *earlier, bool spans_accounts);
-
-/* Records that repeats of the operation are not duplicates. Lazy; any thread. */
-void store_mark_idempotent(struct store *store, const struct operation_id *id);
 
 /* store_note() with the record as a claim returned it. A completed one is not read again. */
 void store_note_replay(struct store *store, const struct store_operation *operation,

@@ -113,15 +113,19 @@ static void check_template(struct str text, struct arena *mem)
 	int r;
 
 	check_pieces(template);
-	r = template_fill(template, &action, STR("/"), STR("t"), command_of(text, mem), mem,
-			  &filled);
+	r = template_fill_question(
+		template, &action,
+		&(struct template_values){STR("/"), STR("t"), .command = command_of(text, mem)},
+		mem, &filled);
 	require(r == 0 || r == TEMPLATE_ABSENT);
 	if (r != 0)
 		return;
 	require(template_finish(filled, &id, mem, &target) == 0);
 	/* A literal that ends in % needs digits behind it. */
-	if (template_fill(template, &action, STR("/"), STR("t"), command_of(STR("x"), mem), mem,
-			  &plain) != 0)
+	if (template_fill_question(template, &action,
+				   &(struct template_values){STR("/"), STR("t"),
+							     .command = command_of(STR("x"), mem)},
+				   mem, &plain) != 0)
 		return;
 	for (size_t i = 0; delimiters[i]; i++) {
 		if (delimiters[i] != '%')

@@ -73,7 +73,6 @@ fuzz_targets = [
   'store/index_run',
   'store/search_hints',
   'version_1/named_read',
-  'version_1/task_marker',
 ]
 
 replay_main = static_library('replay-main', 'replay_main.c',

@@ -136,7 +136,6 @@ static void start(struct bench *bench, struct flight *flight)
 		.home = &bench->inbox,
 		.done = finished,
 		.owner = bench,
-		.claim.is_version_2 = true,
 		.claim.retention_ms = 86400000,
 		.claim.tombstone_ms = 86400000,
 	};

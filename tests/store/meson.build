@@ -111,12 +111,8 @@ test('store jobs', executable('test_store_jobs', 'logic/test_jobs.c',
 test('store accounts', executable('test_store_accounts', 'logic/test_accounts.c',
   dependencies: store_dep), suite: 'store', timeout: 60)
 
-foreach name : ['aliases', 'business_keys', 'repeats']
-  test('store version 1 ' + name,
-    executable('test_store_version_1_' + name, 'version_1/test_' + name + '.c', 'logged.c',
-      dependencies: store_dep),
-    suite: 'store', timeout: 60)
-endforeach
+test('store inbox keys', executable('test_store_inbox_keys', 'logic/test_inbox_keys.c',
+  dependencies: store_dep), suite: 'store', timeout: 60)
 
 # Run by on-postgres.
 executable('test_store_postgres', 'postgres/test_postgres.c', dependencies: store_dep)

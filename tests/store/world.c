@@ -210,7 +210,6 @@ static void set_defaults(struct store_command *command)
 {
 	switch (command->kind) {
 	case STORE_CLAIM:
-		command->claim.is_version_2 = true;
 		command->claim.retention_ms = DAY_MS;
 		command->claim.tombstone_ms = 30 * (int64_t)DAY_MS;
 		break;

@@ -225,21 +225,6 @@ unsigned header_digests_flags(struct str digests)
 	return digests.len ? (uint8_t)digests.at[0] : 0;
 }
 
-bool header_digests_match_but_credentials(struct str stored, const struct header_check *check)
-{
-	struct header_check earlier = *check;
-	struct hasher one, other;
-
-	if (!stored.len || !check->digests.len)
-		return false;
-	earlier.digests = stored;
-	hasher_init(&one);
-	hasher_init(&other);
-	header_digests_hash(check, 1u << HEADER_CREDENTIAL, &one);
-	header_digests_hash(&earlier, 1u << HEADER_CREDENTIAL, &other);
-	return hasher_end_number(&one) == hasher_end_number(&other);
-}
-
 bool header_digests_are_private(struct str stored, const struct header_check *check)
 {
 	return check->is_all_private ||

@@ -127,9 +127,6 @@ bool header_digests_differ(struct str stored, const struct header_check *check,
 void header_digests_hash(const struct header_check *check, unsigned left_out,
 			 struct hasher *hasher);
 
-/* Is everything that HEADERS_FOR_REPEAT compares equal, apart from credentials? */
-bool header_digests_match_but_credentials(struct str stored, const struct header_check *check);
-
 /* Is the operation's response only for a caller who repeats its request? */
 bool header_digests_are_private(struct str stored, const struct header_check *check);
 

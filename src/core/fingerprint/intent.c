@@ -28,7 +28,6 @@ struct reading {
 	struct intent *intent;
 	struct str omitted;
 	bool is_form_tree;
-	bool *was_trimmed; /* NULL: white space counts */
 };
 
 /* Every name of a CSRF token has one of these words. `access_token` and `max_tokens` have none. */
@@ -70,55 +69,16 @@ static void add_token(struct reading *reading, struct str name, struct str value
 	reading->intent->is_adjustable = true;
 }
 
-/* The length of the white space character that starts or ends `text`; or 0. */
-static size_t padding_of(struct str text, bool is_encoded, bool is_end)
-{
-	static const struct str spaces[] = {STR(" "),	STR("\t"),  STR("\r"),	STR("\n"), STR("+"),
-					    STR("%20"), STR("%09"), STR("%0D"), STR("%0A")};
-	enum { PLAIN = 4, ALL = sizeof(spaces) / sizeof(spaces[0]) };
-
-	for (size_t i = 0; i < (is_encoded ? ALL : PLAIN) && spaces[i].len <= text.len; i++) {
-		if (str_starts_with_nocase(
-			    str_from_index(text, is_end ? text.len - spaces[i].len : 0), spaces[i]))
-			return spaces[i].len;
-	}
-	return 0;
-}
-
-static struct str trimmed(const struct reading *reading, struct str text, bool is_encoded)
-{
-	size_t before = text.len, len;
-
-	if (!reading || !reading->was_trimmed)
-		return text;
-	while ((len = padding_of(text, is_encoded, false)))
-		text = str_from_index(text, len);
-	while ((len = padding_of(text, is_encoded, true)))
-		text.len -= len;
-	*reading->was_trimmed |= text.len < before;
-	return text;
-}
-
 /* Splits a parameter into what precedes its value, and that value. */
-static struct str split_value(const struct reading *reading, const struct query_pair *pair,
-			      struct str *out_value)
+static struct str split_value(const struct query_pair *pair, struct str *out_value)
 {
 	bool has_value = pair->name.len < pair->text.len;
 
-	*out_value = trimmed(reading, has_value ? pair->value : pair->text, true);
+	*out_value = has_value ? pair->value : pair->text;
 	return str_cut(pair->text, has_value ? pair->name.len + 1 : 0);
 }
 
 // NOLINTNEXTLINE(misc-no-recursion): bounded by the JSON reader's depth limit
-static void trim_strings(const struct reading *reading, struct json_value *value)
-{
-	if (value->type == JSON_STRING)
-		value->string = trimmed(reading, value->string, false);
-	for (size_t i = 0; value->type == JSON_ARRAY && i < value->array.count; i++)
-		trim_strings(reading, value->array.items[i]);
-	for (size_t i = 0; value->type == JSON_OBJECT && i < value->object.count; i++)
-		trim_strings(reading, value->object.members[i].value);
-}
 
 /* Clients escape the URL of a redirect in different ways. An escaped delimiter stays distinct. */
 static void add_unescaped(struct hasher *hasher, struct str text)
@@ -146,7 +106,7 @@ static void digest_target(struct reading *reading, struct str target, struct has
 	hasher_add(&hasher, "?", 1);
 	while (query_pair_next(&query, &pair)) {
 		if (!is_csrf_parameter(pair.name)) {
-			add_unescaped(&hasher, split_value(reading, &pair, &value));
+			add_unescaped(&hasher, split_value(&pair, &value));
 			if (!reading || !str_equal(value, reading->omitted))
 				add_unescaped(&hasher, value);
 			hasher_add(&hasher, "&", 1);
@@ -178,7 +138,7 @@ static int add_form(struct reading *reading, struct str body, struct buf *canoni
 		}
 		if (rest.len)
 			buf_append_byte(&rest, '&');
-		buf_append_str(&rest, split_value(reading, &pair, &value));
+		buf_append_str(&rest, split_value(&pair, &value));
 		buf_append_str(&rest, value);
 	}
 	r = rest.is_spoiled
@@ -274,8 +234,6 @@ static int add_json(struct reading *reading, struct str body, struct buf *canoni
 	take_members(reading, value);
 	for (size_t i = 0; value->type == JSON_ARRAY && i < value->array.count; i++)
 		take_members(reading, value->array.items[i]);
-	if (reading->was_trimmed)
-		trim_strings(reading, value);
 	return json_canonical(value, &reading->mem, canonical);
 }
 
@@ -301,7 +259,7 @@ static int add_parsed(struct reading *reading, struct str content_type, struct s
 	case BODY_OPAQUE:
 		break;
 	}
-	hasher_add_part(&reading->content, trimmed(reading, body, false));
+	hasher_add_part(&reading->content, body);
 	return 0;
 }
 
@@ -326,8 +284,7 @@ static int add_body(struct reading *reading, const struct intent_request *reques
 		hasher_add_part(&reading->content, request->content_type);
 		hasher_add_part(&reading->content, request->content_encoding);
 	}
-	hasher_add_part(&reading->content,
-			r == 0 ? buf_str(&canonical) : trimmed(reading, request->body, false));
+	hasher_add_part(&reading->content, r == 0 ? buf_str(&canonical) : request->body);
 	r = r < 0 || canonical.is_spoiled ? FAIL_MEMORY : 0;
 	buf_fini(&canonical);
 	buf_fini(&decoded);
@@ -355,8 +312,7 @@ int intent_of(const struct intent_request *request, struct intent *out_intent)
 	struct intent intent = {0};
 	struct reading reading = {.intent = &intent,
 				  .omitted = request->omitted,
-				  .is_form_tree = request->is_form_tree,
-				  .was_trimmed = request->out_was_trimmed};
+				  .is_form_tree = request->is_form_tree};
 	struct hasher bytes;
 
 	hasher_init(&reading.csrf);

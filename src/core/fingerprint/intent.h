@@ -17,12 +17,6 @@ struct intent_request {
 	size_t max_body;    /* bytes, once decoded */
 	bool is_form_tree;  /* the JSON stands for a form, where a token may be user[_token] */
 	struct str omitted; /* a value of the body or query to leave out; or empty */
-
-	/*
-	 * Unless NULL, white space around values and around an opaque body is left out, and this
-	 * is set to true if there was any.
-	 */
-	bool *out_was_trimmed;
 };
 
 /* Stored as it is, so it holds only bytes. */

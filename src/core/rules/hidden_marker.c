@@ -4,10 +4,10 @@
 #include "base/base32.h"
 #include "core/rules/inquiry.h"
 #include "core/rules/request_marker.h"
-#include "core/rules/version_1/task_marker.h"
 #include "core/text.h"
 
 enum { UUID_LENGTH = 36, ESCAPE_LENGTH = 6 };
+enum { TASK_MARKER_LENGTH = 64 }; /* upstreams still have those that version 1 sent for tasks */
 
 static bool is_blank(uint32_t c)
 {

@@ -33,5 +33,4 @@ sources += files(
   'scan_pager.c',
   'signed_request.c',
   'template.c',
-  'tool_call.c',
-  'version_1/task_marker.c')
+  'tool_call.c')

@@ -133,17 +133,15 @@ static void write_number(struct json_writer *json, const char *name, int64_t num
 	json_integer(json, number);
 }
 
-void request_marker_write(const struct rule_marker *rule, struct str value, bool is_of_task,
-			  struct arena *mem, struct buf *out)
+void request_marker_write(const struct rule_marker *rule, struct str value, struct arena *mem,
+			  struct buf *out)
 {
 	struct json_writer json;
 
 	json_writer_init(&json, out);
 	json_open_object(&json);
 	json_pair(&json, "at", rule->at);
-	json_pair(&json, "adopted", value); /* where release 0.4.0 also finds a task's value */
-	if (is_of_task)
-		write_number(&json, "task", 1);
+	json_pair(&json, "adopted", value);
 	write_value(&json, "set", rule->set, mem);
 	write_value(&json, "append", rule->append, mem);
 	write_value(&json, "add", rule->add, mem);

@@ -4,7 +4,7 @@
  *
  * The value derives from the operation's ID, so every attempt carries the same one. The rule is
  * stored with the operation (recovery_record.h), so a change of configuration does not move it.
- * A task's value (task_marker.h) is stored with the rule.
+ * A client's own value is stored with the rule.
  */
 #ifndef CORE_REQUEST_MARKER_H
 #define CORE_REQUEST_MARKER_H
@@ -47,9 +47,6 @@ struct marker_result request_marker_insert(const struct request_marker *marker,
 /* Why a client would notice the rule's `append` after `text`, as a clause; else NULL. */
 const char *request_marker_text_obstacle(const struct rule_marker *rule, struct str text);
 
-/* Whether a line of `text` starts with a command such as /close. */
-bool request_marker_text_has_command(struct str text);
-
 /* Whether `text` is one line that starts like a command in vendor_facts/bots.txt. */
 bool request_marker_text_is_for_bot(struct str text);
 
@@ -66,9 +63,9 @@ struct str request_marker_fill(struct str text, struct str value, struct arena *
 /* The string in `value` that contains `part`, ignoring case; NULL if there is none. */
 const struct json_value *request_marker_find(const struct json_value *value, struct str part);
 
-/* The rule as one line of JSON, to be stored. `value` is the client's or a task's; or empty. */
-void request_marker_write(const struct rule_marker *rule, struct str value, bool is_of_task,
-			  struct arena *mem, struct buf *out);
+/* The rule as one line of JSON, to be stored. `value` is the client's; or empty. */
+void request_marker_write(const struct rule_marker *rule, struct str value, struct arena *mem,
+			  struct buf *out);
 
 /* The marker of an operation from that line, in `mem`. False without memory. */
 bool request_marker_read(struct str stored, const struct operation_id *id, struct arena *mem,

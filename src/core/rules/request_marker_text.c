@@ -25,17 +25,6 @@ static bool is_command(struct str line)
 	return len > 1 && (len == line.len || str_span(str_from_index(line, len), " \t\r"));
 }
 
-bool request_marker_text_has_command(struct str text)
-{
-	struct str line;
-
-	while (str_split(&text, '\n', &line)) {
-		if (is_command(line))
-			return true;
-	}
-	return false;
-}
-
 bool request_marker_text_is_for_bot(struct str text)
 {
 	static const struct {

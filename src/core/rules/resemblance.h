@@ -26,10 +26,6 @@ enum resemblance {
 enum resemblance resemblance_of(const struct rule_scan *rule, const struct inquiry_input *input,
 				const struct json_value *item, struct arena *mem);
 
-/* Is the item that has the marker the result of input->request, perhaps edited, and no copy? */
-bool resemblance_is_original(const struct rule_scan *rule, const struct inquiry_input *input,
-			     const struct json_value *item, struct arena *mem);
-
 /* Whether the upstream may have shortened `sent` to `shown`, perhaps with an ellipsis. */
 bool resemblance_is_cut(struct str shown, struct str sent);
 

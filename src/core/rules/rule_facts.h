@@ -18,7 +18,6 @@
 /* The rules in force for one command; all false: none. */
 struct rule_facts {
 	bool has_unique; /* all parts are there, and none is null or "" */
-	bool has_once;	 /* instead: `unique` is the whole request; see match_once() */
 	struct hash unique;
 	int64_t unique_ms;	  /* how long the identity is taken */
 	bool has_plain_unique;	  /* `scope` or `ignore_case` changed the hash */

@@ -271,50 +271,6 @@ static void read_item(const struct page *page, const struct json_value *item)
 		keep_candidate(scan, next);
 }
 
-/* False without memory. */
-static bool keep_task_item(struct scan *scan, struct task_item found, const struct json_value *item)
-{
-	struct task_item **place = &scan->task_items->first, *kept = NULL;
-	struct arena *mem = scan->task_items->mem;
-
-	for (; *place && (*place)->marker.at_ms <= found.marker.at_ms; place = &(*place)->next) {
-		if (strcmp((*place)->marker.text, found.marker.text) == 0)
-			kept = *place;
-	}
-	if (!kept) {
-		kept = arena_alloc(mem, sizeof(*kept));
-		if (!kept)
-			return false;
-		*kept = (struct task_item){.next = *place, .marker = found.marker};
-		*place = kept;
-	}
-	if (kept->state == ITEM_IMPORTED ||
-	    (kept->oldest.body.len && compare_age(scan, &kept->oldest, &found.oldest) >= 0))
-		return true;
-	kept->oldest = found.oldest;
-	return json_canonical_str(item, mem, &kept->oldest.body) == 0;
-}
-
-static void read_task_item(const struct page *page, const struct json_value *item)
-{
-	const struct json_value *field = json_at(item, page->rule->marker);
-	struct task_items *items = page->scan->task_items;
-	int64_t margin_ms = items->since_ms - page->wide_ms; /* with the clocks' difference */
-	struct str text = json_str_at(item, page->rule->marker);
-	struct task_item found = {0};
-	struct instant created;
-
-	if (field && field->type != JSON_STRING)
-		items->is_full |= json_canonical_str(field, page->scratch, &text) != 0;
-	if (time_at(page, item, page->rule->created, &created))
-		found.oldest.created_ms = created.earliest_ms;
-	while (task_marker_next(&text, &items->key, &found.marker)) {
-		if (found.marker.at_ms > items->since_ms &&
-		    !is_created_before(page, item, found.marker.at_ms - margin_ms))
-			items->is_full |= !keep_task_item(page->scan, found, item);
-	}
-}
-
 static void check_order(const struct page *page)
 {
 	const struct json_value *items = page->response.items;
@@ -451,8 +407,6 @@ static struct inquiry_result conclude(const struct page *page)
 {
 	const struct scan *scan = page->scan;
 
-	if (scan->task_items)
-		return (struct inquiry_result){.verdict = INQUIRY_ABSENT, .why = "The list ended."};
 	if (scan->candidate.is_tied)
 		return inconclusive(
 			"Several items carry the marker, and nothing shows which is the "
@@ -576,17 +530,13 @@ bool scan_page(struct scan *scan, const struct inquiry_input *input, struct aren
 	if (why)
 		return true;
 	set_cutoffs(&page);
-	if (!scan->task_items && restart_if_late(&page))
+	if (restart_if_late(&page))
 		return false;
 	count = page.response.items->array.count;
 	seen = scan->pager.offset + count;
 	check_order(&page);
-	for (size_t i = 0; i < count; i++) {
-		if (scan->task_items)
-			read_task_item(&page, page.response.items->array.items[i]);
-		else
-			read_item(&page, page.response.items->array.items[i]);
-	}
+	for (size_t i = 0; i < count; i++)
+		read_item(&page, page.response.items->array.items[i]);
 	progress = scan_pager_advance(&scan->pager, &page.response, scan->mem);
 	check_envelope(&page, seen, progress == SCAN_END);
 	check_page_size(&page, seen);

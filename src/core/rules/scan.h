@@ -11,7 +11,6 @@
 
 #include "core/rules/inquiry.h"
 #include "core/rules/scan_pager.h"
-#include "core/rules/version_1/task_marker.h"
 
 /* The oldest item so far that carries the marker. */
 struct scan_candidate {
@@ -22,27 +21,10 @@ struct scan_candidate {
 	bool is_tied;	    /* another exact one may be as old */
 };
 
-struct task_item {
-	struct task_item *next; /* in the order of the markers' times */
-	struct task_marker marker;
-	struct scan_candidate oldest;
-	enum { ITEM_FOUND, ITEM_PROVISIONAL, ITEM_IMPORTED } state; /* in the store */
-};
-
-/* The items of a list whose markers `key` signed after since_ms. */
-struct task_items {
-	struct hash key;
-	int64_t since_ms;
-	struct arena *mem;
-	struct task_item *first;
-	bool is_full; /* an item did not fit */
-};
-
 struct scan {
 	const struct rule_inquiry *inquiry;
-	struct arena *mem;	       /* for what outlives a page */
-	int64_t since_ms;	       /* the value of {since} */
-	struct task_items *task_items; /* or NULL. It collects these instead, and ends as absent */
+	struct arena *mem; /* for what outlives a page */
+	int64_t since_ms;  /* the value of {since} */
 	struct scan_pager pager;
 	struct scan_candidate candidate;
 	const char *no_absence; /* the first reason why a miss would prove nothing; or NULL */

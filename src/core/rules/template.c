@@ -72,14 +72,6 @@ static int keep(const struct buf *built, struct arena *mem, struct str *out_text
 	return 0;
 }
 
-int template_fill(struct str text, const struct action *action, struct str path, struct str token,
-		  const struct json_value *command, struct arena *mem, struct str *out_text)
-{
-	const struct template_values values = {.path = path, .token = token, .command = command};
-
-	return template_fill_question(text, action, &values, mem, out_text);
-}
-
 int template_fill_question(struct str text, const struct action *action,
 			   const struct template_values *values, struct arena *mem,
 			   struct str *out_text)

@@ -38,8 +38,6 @@ bool template_needs_marker(const struct action *action);
  */
 enum { TEMPLATE_ABSENT = 1 };
 enum { TEMPLATE_FILLED_MAX = 8192 };
-int template_fill(struct str text, const struct action *action, struct str path, struct str token,
-		  const struct json_value *command, struct arena *mem, struct str *out_text);
 
 struct template_values {
 	struct str path, token;
@@ -48,7 +46,7 @@ struct template_values {
 	const struct json_value *const *key; /* of version 2: one for each part of `by`; or NULL */
 };
 
-/* template_fill(), in which a part of the business key need not be a declared field. */
+/* Fills a template as described above. A part of the business key need not be a declared field. */
 int template_fill_question(struct str text, const struct action *action,
 			   const struct template_values *values, struct arena *mem,
 			   struct str *out_text);
@@ -60,8 +58,8 @@ size_t template_key_part(const struct action *action, struct str name);
 bool template_searches_by_key(struct str text, const struct rule_unique *unique);
 
 /*
- * template_fill() with a response. {response/pointer} and {reference} come from it, and so does any
- * other name or pointer that the action does not declare.
+ * template_fill_question() with a response. {response/pointer} and {reference} come from it, and
+ * so does any other name or pointer that the action does not declare.
  */
 int template_fill_from(struct str text, const struct action *action,
 		       const struct template_values *values, struct arena *mem,

@@ -227,32 +227,6 @@ bool recognise_has_content_of(struct request *request, const struct store_operat
 	       hash_equal(&fingerprint, &operation->fingerprint);
 }
 
-/* Its fingerprint without a realm, as release 0.3.0 made it. Not 0 on failure. */
-static int recognise_plain_fingerprint(const struct request *request, struct hash *out)
-{
-	struct fingerprint_request facts;
-	int r;
-
-	*out = request->fingerprint;
-	if (!realm_of(&request->policy).len)
-		return 0;
-	r = describe((struct request *)request, &facts); /* is_body_opaque gets the same value */
-	if (r != 0)
-		return r;
-	facts.account = request->account;
-	return fingerprint_digest(&facts, request->mem->ceiling, out);
-}
-
-/* An earlier release made the fingerprint, and the store has found that it was for this server. */
-static bool matches_without_realm(const struct request *request)
-{
-	struct hash plain;
-
-	return request->command.claim.has_own_old_key &&
-	       recognise_plain_fingerprint(request, &plain) == 0 &&
-	       hash_equal(&plain, &request->command.operation.fingerprint);
-}
-
 bool recognise_adopt_fingerprint(struct request *request)
 {
 	const struct hash *stored = &request->command.operation.fingerprint;
@@ -261,8 +235,7 @@ bool recognise_adopt_fingerprint(struct request *request)
 	if (request->is_reuse || !request->policy.action ||
 	    hash_equal(stored, &request->fingerprint) || describe(request, &facts) != 0)
 		return false;
-	if (!fingerprint_matches_earlier(&facts, stored, request->mem->ceiling) &&
-	    !matches_without_realm(request))
+	if (!fingerprint_matches_earlier(&facts, stored, request->mem->ceiling))
 		return false;
 	request->fingerprint = *stored;
 	return true;

@@ -285,7 +285,6 @@ enum step step_claim_start(struct request *request)
 	request->command = (struct store_command){
 		.kind = STORE_CLAIM,
 		.claim.may_pick_up = !request->is_maker,
-		.claim.is_version_2 = true,
 		.claim.acknowledges =
 			request_is_acknowledged(request) && !step_wait_is_wished(request),
 		.claim.is_correction = request->correction.note.len > 0,

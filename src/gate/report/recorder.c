@@ -205,7 +205,6 @@ static void describe_claim(struct recording *recording, const struct recorded_wr
 {
 	struct store_claim *claim = &recording->command.claim;
 
-	claim->is_version_2 = true;
 	claim->blocking.kind = BLOCKING_WINDOW;
 	claim->retention_ms = recording->retention_ms = write->policy->plain_retention_ms;
 }

@@ -31,7 +31,7 @@ int marking_plan(const struct action *action, const struct marker_request *reque
 	else if (!action->mutation.len || marker.rule.place == MARKER_IN_QUERY ||
 		 request_marker_aim_at_variables(&marker.rule, parsed, &scratch))
 		result = request_marker_insert(&marker, request, &scratch);
-	request_marker_write(&marker.rule, result.adopted, false, &scratch, &stored);
+	request_marker_write(&marker.rule, result.adopted, &scratch, &stored);
 	if (result.obstacle)
 		recovery->unmarked = str_from(result.obstacle);
 	else if (marker.value.len && !stored.is_spoiled)

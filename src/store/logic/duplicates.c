@@ -1,6 +1,6 @@
 /*
- * Identical operations form a doubly linked list of aliases, whatever their outcomes. Which of them
- * executed is worked out on reading, so resolving one changes the marks of all.
+ * Version 1 joined identical operations in a doubly linked list of aliases, whatever their
+ * outcomes. Which of them executed is worked out on reading, so resolving one changes all marks.
  * A list of one marks an idempotent write whose record does not show that.
  *
  * A purged operation leaves its mark in the audit log, and its ID with a neighbour. Nothing stays
@@ -28,39 +28,6 @@ static int set_neighbour(struct ledger *ledger, int64_t op, bool is_later, int64
 
 	*(is_later ? &link.later : &link.earlier) = neighbour ? neighbour : ALL_PURGED;
 	return r == 0 && link.op ? alias_write(ledger, alias_duplicate(op, &link)) : r;
-}
-
-int ledger_link(struct ledger *ledger, const struct store_command *command)
-{
-	int64_t op = id_op(&command->operation.id), earlier_op = id_op(&command->earlier);
-	struct store_operation own = {0}, earlier = {0};
-	struct duplicate_link link = {0}, before = {0};
-	int r = ledger->rows->operation_get(ledger, op, NULL, &own);
-
-	if (r == 0)
-		r = ledger->rows->operation_get(ledger, earlier_op, NULL, &earlier);
-	if (r != 0 || own.tenant != earlier.tenant ||
-	    !(command->spans_accounts || hash_equal(&own.fingerprint, &earlier.fingerprint)))
-		return r;
-	r = alias_read(ledger, alias_duplicate(op, &link));
-	if (r == 0 && op == earlier_op) {
-		link.op = op;
-		return alias_write(ledger, alias_duplicate(op, &link));
-	}
-	if (r == 0)
-		r = alias_read(ledger, alias_duplicate(earlier_op, &before));
-	if (r != 0 || link.op || (!before.op && claim_may_retry(&earlier)))
-		return r;
-	link = (struct duplicate_link){op, earlier_op, before.later};
-	before = (struct duplicate_link){earlier_op, before.earlier, op};
-	r = set_neighbour(ledger, link.later, false, op);
-	if (r == 0)
-		r = ledger->rows->term_insert(ledger, op, STORE_TERM_DUPLICATE);
-	if (r == 0)
-		r = ledger->rows->term_insert(ledger, earlier_op, STORE_TERM_DUPLICATE);
-	if (r == 0)
-		r = alias_write(ledger, alias_duplicate(earlier_op, &before));
-	return r == 0 ? alias_write(ledger, alias_duplicate(op, &link)) : r;
 }
 
 /* A lookup can complete an operation without sending it. */

@@ -4,9 +4,6 @@
 
 #include "store/logic/ledger.h"
 
-/* STORE_LINK. */
-int ledger_link(struct ledger *ledger, const struct store_command *command);
-
 /* Adds the duplicates of `record`, whose attempt totals must be set, and sets is_idempotent. */
 int duplicates_read(struct ledger *ledger, const struct store_operation *record,
 		    bool spans_accounts, struct store_repeats *repeats);

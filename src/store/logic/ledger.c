@@ -2,14 +2,13 @@
 #include "store/logic/ledger.h"
 
 #include "base/err.h"
-#include "store/logic/duplicates.h"
 #include "store/logic/hold.h"
 #include "store/logic/keys/definitions.h"
 #include "store/logic/keys/erasure.h"
 #include "store/logic/keys/freed_keys.h"
 #include "store/logic/pending/caps.h"
+#include "store/logic/stored_v1/remembered.h"
 #include "store/logic/task_access.h"
-#include "store/logic/version_1/entry.h"
 
 bool ledger_look(struct ledger *ledger, struct store_command *command)
 {
@@ -20,8 +19,6 @@ bool ledger_look(struct ledger *ledger, struct store_command *command)
 		return true;
 	switch (command->kind) {
 	case STORE_CLAIM:
-		if (claim_is_tracked(command) || command->claim.repeat.task)
-			return false; /* it must see the deliveries queued before it */
 		r = ledger_claim(ledger, command, true, &changes);
 		r = task_access_check_claim(ledger, command, r);
 		r = ledger_check_preview(ledger, command, r);
@@ -90,29 +87,20 @@ static int tell(struct ledger *ledger, const struct store_command *command)
 static int claim(struct ledger *ledger, struct store_command *command)
 {
 	bool changes;
-	int result, r = 0;
+	int r = ledger_claim(ledger, command, false, &changes);
 
-	command->claim.permitted = 0;
-	result = ledger_claim(ledger, command, false, &changes);
-	result = task_access_check_claim(ledger, command, result);
-	if (command->claim.declared)
-		return result;
-	if (!command->claim.is_version_2)
-		r = version_1_track(ledger, command, result);
-	return r < 0 ? r : ledger_check_preview(ledger, command, result);
+	r = task_access_check_claim(ledger, command, r);
+	return command->claim.declared ? r : ledger_check_preview(ledger, command, r);
 }
 
 int ledger_carry_out(struct ledger *ledger, struct store_command *command)
 {
 	switch (command->kind) {
 	case STORE_CLAIM:
-		return command->claim.import ? version_1_carry_out(ledger, command)
-					     : claim(ledger, command);
-	case STORE_DELIVERED:
-		return version_1_carry_out(ledger, command);
+		return claim(ledger, command);
 	case STORE_PERMIT:
 		return command->frees_key ? freed_keys_add(ledger, command)
-					  : version_1_carry_out(ledger, command);
+					  : remembered_permit(ledger, command);
 	case STORE_FIND:
 		return ledger_find(ledger, command, NULL);
 	case STORE_SETTLE:
@@ -148,10 +136,7 @@ int ledger_carry_out(struct ledger *ledger, struct store_command *command)
 		return ledger_noticed(ledger, command);
 	case STORE_NOTIFY_HOLD:
 		return ledger_notify_hold(ledger);
-	case STORE_LINK:
-		return ledger_link(ledger, command);
 	case STORE_PREVIEW:
-	case STORE_HELD_PREVIEW:
 		return ledger_preview(ledger, command);
 	case STORE_ACKNOWLEDGE:
 		return hold_acknowledge(ledger, command);

@@ -214,8 +214,6 @@ bool ledger_may_need_operator(const struct ledger *ledger, const struct store_op
  * the ID is read. The mark outlasts changes of state.
  */
 int ledger_set_stalled(struct ledger *ledger, struct store_operation *record, bool is_stalled);
-/* A claim has used the STORE_PERMIT of `op`. */
-int ledger_mark_repeated(struct ledger *ledger, int64_t op);
 /* Counts the next unknown operation, of which the key and the fields above are set. False: the page
  * is full. */
 bool ledger_survey_add(struct ledger *ledger, struct store_survey *survey,
@@ -237,31 +235,7 @@ int ledger_requests(struct ledger *ledger, struct store_command *command);
 int ledger_read_repeats(struct ledger *ledger, const struct store_command *command,
 			struct store_operation *record);
 
-/* version_1/match.c */
-/* May it match an operation by content, or does --once report its replay? */
-static inline bool claim_is_tracked(const struct store_command *command)
-{
-	return command->claim.repeat.match || command->claim.repeat.matches_new_key ||
-	       command->claim.repeat.once_route;
-}
-/* 1 if `op` has the claim's business key, 0 or a failure. */
-int ledger_has_business_key(struct ledger *ledger, const struct store_command *command, int64_t op);
-/* After a claim: stores the aliases of command->record, or fills command->earlier. */
-int ledger_track(struct ledger *ledger, struct store_command *command, bool is_claimed);
-
-/* The claim's idempotency key as it is stored for a second server. */
-struct str ledger_server_token(const struct store_command *command, struct arena *mem);
-
-/* ledger_server.c. All return 0 or a failure, and do nothing for a claim without a server. */
-int ledger_put_server(struct ledger *ledger, const struct store_command *command);
-int ledger_read_server(struct ledger *ledger, const struct store_command *command, int64_t op,
-		       struct store_place *out);
-/* As rows->find_token(). Prefixes the claim's key with its server if another server has the key. */
-int ledger_find_key(struct ledger *ledger, struct store_command *command, int64_t *out_op);
-
 /* ledger_claim.c */
-/* The origin.flags of an operation that this claim makes. */
-uint64_t task_flags(const struct store_claim *claim);
 int ledger_claim(struct ledger *ledger, struct store_command *command, bool only_look,
 		 bool *out_changes);
 
@@ -285,9 +259,6 @@ void key_sharing_begin(struct store_command *claim, const struct store_operation
 /* 1: the upstream will deduplicate the claim and `other`, which has its origin; 0: it may not. */
 int ledger_share_key(struct ledger *ledger, struct store_command *claim,
 		     const struct store_operation *other);
-/* Did another account send `other` with the claim's own key, which the upstream still knows? */
-bool ledger_has_same_client_key(const struct ledger *ledger, const struct store_command *claim,
-				const struct store_operation *other);
 /* Gives a new operation the key and the time that its claim shares. 0, FAIL_MEMORY. */
 int key_sharing_apply(const struct store_command *claim, struct store_operation *record);
 

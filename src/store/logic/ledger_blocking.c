@@ -97,17 +97,6 @@ void blocking_start(struct store_operation *record, const struct store_claim *cl
 	set_blocking(record, blocking.kind, blocking.kind == BLOCKING_WINDOW ? blocking.for_ms : 0);
 }
 
-int ledger_mark_repeated(struct ledger *ledger, int64_t op)
-{
-	struct store_operation record = {0};
-	int r = ledger->rows->operation_get(ledger, op, NULL, &record);
-
-	if (r != 0 || record.state != STATE_UNKNOWN || !blocking_of(&record).kind)
-		return r < 0 ? r : 0;
-	set_blocking(&record, BLOCKING_REPEATED, ledger->now_ms - record.updated_ms);
-	return ledger->rows->origin_flags_put(ledger, op, record.origin.flags);
-}
-
 bool record_is_stalled(const struct store_operation *record)
 {
 	return (record_is_running_job(record) || record->state == STATE_QUEUED) &&

@@ -15,7 +15,6 @@
 #include "store/logic/pending/unfinished.h"
 #include "store/logic/pending/unsent.h"
 #include "store/logic/rules.h"
-#include "store/logic/version_1/entry.h"
 
 static int settle_missed(struct ledger *ledger, struct store_command *command);
 static int write_answer(struct ledger *ledger, int64_t op, const struct store_answer *answer);
@@ -46,13 +45,6 @@ static int read_running(struct ledger *ledger, const struct store_command *comma
 	return record->job.accepted_ms || record->owner != ledger->owner ? STORE_LOST : 0;
 }
 
-/* Only version 1 sets any of these. */
-static bool concerns_task(const struct store_command *command, const struct store_operation *record)
-{
-	return record->origin.flags & ORIGIN_TASK || command->move.has_error ||
-	       command->move.handle;
-}
-
 /* A tool's error that needs no operator is not notified, even if `hold` is raised later. */
 static int notify_settled(struct ledger *ledger, struct store_command *command,
 			  struct store_operation *record, const struct ledger_rule *rule)
@@ -71,7 +63,6 @@ static int settle_row(struct ledger *ledger, struct store_command *command,
 	struct store_operation *given = &command->operation;
 	struct ledger_step step = {
 		.op = id_op(&given->id), .before = record->state, .now_ms = ledger->now_ms};
-	int64_t claimed_ms = record->expires_ms - record->created_ms;
 	struct ledger_rule rule;
 	int r = ledger_read_rule(ledger, step.op, &rule);
 
@@ -92,9 +83,7 @@ static int settle_row(struct ledger *ledger, struct store_command *command,
 	command->makes_due = record->due_ms && record->due_ms != INT64_MAX;
 	record->first_created =
 		command->attempt_number == 1 && command->attempt.outcome == OUTCOME_CREATED;
-	r = concerns_task(command, record) ? version_1_end(ledger, command, record, claimed_ms) : 0;
-	if (r == 0)
-		r = ledger->rows->operation_put(ledger, record);
+	r = ledger->rows->operation_put(ledger, record);
 	if (r == 0)
 		r = write_answer(ledger, step.op, &command->move.answer);
 	if (r == 0 && !record->first_created)
@@ -214,7 +203,6 @@ static int judge_move(struct ledger *ledger, struct store_command *command,
 		      struct ledger_lock *out_lock)
 {
 	uint32_t epoch = claim_epoch(record, ledger->engine.doubts);
-	int64_t claimed_ms = record->expires_ms - record->created_ms;
 	bool is_sent =
 		command->move.event == EVENT_RESENT || command->move.event == EVENT_PICKED_UP;
 	int r = 0;
@@ -237,8 +225,6 @@ static int judge_move(struct ledger *ledger, struct store_command *command,
 		r = check_reference(ledger, command, record);
 	if (r == 0)
 		r = record_move(record, command, taken_until(rule), ledger->now_ms);
-	if (r == 0 && concerns_task(command, record))
-		r = version_1_end(ledger, command, record, claimed_ms);
 	if (r == 0)
 		record->owner = 0;
 	if (r == 0 && is_sent) {

@@ -26,8 +26,6 @@
 #include "store/logic/rules.h"
 #include "store/logic/sharing.h"
 #include "store/logic/task_access.h"
-#include "store/logic/version_1/entry.h"
-#include "store/logic/version_1/named_keys.h"
 
 static int claim_new(struct ledger *ledger, struct store_command *command, int64_t now_ms);
 static int claim_pick_up(struct ledger *ledger, struct store_command *command,
@@ -88,10 +86,6 @@ int ledger_claim(struct ledger *ledger, struct store_command *command, bool only
 	}
 	if (only_look && *out_changes)
 		return way == CLAIM_IS_NEW ? look_for_twin(ledger, command, out_changes) : 0;
-	r = *out_changes && command->claim.repeat.task ? version_1_check_exclusive(ledger, command)
-						       : 0;
-	if (r != 0)
-		return r;
 	r = *out_changes ? definitions_check(ledger, command) : 0;
 	if (r != 0)
 		return r;
@@ -103,11 +97,6 @@ int ledger_claim(struct ledger *ledger, struct store_command *command, bool only
 	case CLAIM_IS_EXPIRED:
 		return STORE_EXPIRED;
 	case CLAIM_IS_TAKEN:
-		r = named_is_same_write(ledger, command, record);
-		if (r != 0)
-			return r < 0 ? r
-				     : ledger_judge_identity(ledger, command,
-							     &(struct ledger_plan){0});
 		r = claim_taken(ledger, command, record);
 		if (r == STORE_EXISTS && claim_repeats(command, record))
 			r = note_retry(ledger, command, record, only_look ? out_changes : NULL);
@@ -183,25 +172,6 @@ static int claim_declared(struct ledger *ledger, struct store_command *command, 
 	return r == 0 ? declared_keys_note(ledger, command, command->record) : r;
 }
 
-/* The first write's token may have expired, and its probe needs a valid one. */
-static bool renews_credential(const struct store_command *command, int result)
-{
-	return result == STORE_REUSED && command->claim.named &&
-	       command->claim.named->is_attached && command->record->state == STATE_UNKNOWN &&
-	       !command->record->is_dispatched;
-}
-
-/* A named key decides before an idempotency key that another credential has used. */
-static int check_named_key(struct ledger *ledger, struct store_command *command)
-{
-	int r = ledger_judge_identity(ledger, command, &(struct ledger_plan){0});
-
-	if (!renews_credential(command, r))
-		return r;
-	r = ledger_renew_credentials(ledger, command, command->record, NULL);
-	return r < 0 ? r : STORE_REUSED;
-}
-
 /* A new token of a business that has had its effect: told without waiting for anybody's fsync. */
 static int look_for_twin(struct ledger *ledger, struct store_command *command, bool *out_changes)
 {
@@ -212,15 +182,7 @@ static int look_for_twin(struct ledger *ledger, struct store_command *command, b
 		return 0; /* judged first, and inside the transaction */
 	r = ledger_judge_identity(ledger, command, &unused);
 	*out_changes = r == 0 || r == STORE_FOREIGN; /* a changed credential is reported first */
-	*out_changes |= renews_credential(command, r);
 	return r;
-}
-
-/* A write from before its route was called idempotent has no stored request to resend. */
-static bool redoes_edit(const struct store_command *command, const struct store_operation *record)
-{
-	return command->claim.is_edit && record->state == STATE_UNKNOWN &&
-	       !op_has_rule(id_op(&record->id)) && claim_repeats(command, record);
 }
 
 /* What the claim meets in the operation or tombstone `op`. */
@@ -233,18 +195,13 @@ static int way_at(struct ledger *ledger, struct store_command *command, int64_t 
 	r = ledger_read(ledger, op, command->mem, out_record);
 	if (r == 0 && command->operation.origin.flags & ORIGIN_REUSABLE_KEY)
 		r = ledger_read_status(ledger, *out_record);
-	if (r == 0)
-		r = named_adopt_tenant(ledger, command, *out_record);
 	if (r < 0)
 		return r;
 	if (r == 0) {
-		bool takes_key =
-			claim_corrects(command, *out_record) || redoes_edit(command, *out_record);
-
-		*out_way = takes_key ? CLAIM_IS_NEW : claim_way(command, *out_record, now_ms);
-		return takes_key || command->claim.is_version_2
-			       ? 0
-			       : version_1_meet_key(ledger, command, *out_record, out_way);
+		*out_way = claim_corrects(command, *out_record)
+				   ? CLAIM_IS_NEW
+				   : claim_way(command, *out_record, now_ms);
+		return 0;
 	}
 	r = ledger->rows->tombstone_get(ledger, op, &until_ms);
 	*out_way = claim_way_tombstone(command, until_ms, now_ms);
@@ -258,21 +215,8 @@ static int find_way(struct ledger *ledger, struct store_command *command, int64_
 	int r;
 
 	*out_record = NULL;
-	r = command->claim.is_version_2 ? 0 : version_1_match(ledger, command, out_record);
-	if (r != 0)
-		return r;
-	if (command->claim.earlier.found_by == FOUND_IN_TASK) {
-		*out_way = CLAIM_IS_TAKEN;
-		return 0;
-	}
-	/* The claim came to send another operation, and this one may be another credential's. */
-	if (*out_record && command->claim.repeat.resumes)
-		command->claim.may_pick_up = false;
-	if (*out_record) {
-		*out_way = claim_way(command, *out_record, now_ms);
-		return *out_way == CLAIM_IS_NEW ? STORE_EXPIRED : 0;
-	}
-	r = ledger_find_key(ledger, command, &op);
+	r = ledger->rows->find_token(ledger, command->operation.account, command->operation.token,
+				     &op);
 	if (r == STORE_ABSENT && command->claim.former_token.len)
 		r = ledger->rows->find_token(ledger, command->operation.account,
 					     command->claim.former_token, &op);
@@ -323,15 +267,6 @@ static int begin_attempt(struct ledger *ledger, struct store_command *command,
 				  attempt_time(&attempt, record->created_ms), &attempt);
 }
 
-uint64_t task_flags(const struct store_claim *claim)
-{
-	const struct store_task *task = claim->repeat.task;
-
-	if (!task)
-		return 0;
-	return ORIGIN_TASK | (task->is_declared || task->is_delete ? ORIGIN_TASK_KEPT : 0u);
-}
-
 /* The record of a claim that was let through. */
 static void start(struct ledger *ledger, struct store_command *command,
 		  const struct ledger_plan *plan, int64_t now_ms)
@@ -348,10 +283,8 @@ static void start(struct ledger *ledger, struct store_command *command,
 		record->state = STATE_QUEUED;
 	ledger->rows->new_id(ledger, claim_has_rule(command), &record->id);
 	record_start(record, now_ms, command->claim.retention_ms);
-	record->is_unacknowledged =
-		command->claim.is_version_2 && record->is_dispatched &&
-		(!command->claim.acknowledges || record->state == STATE_RUNNING);
-	record->origin.flags |= task_flags(&command->claim);
+	record->is_unacknowledged = record->is_dispatched && (!command->claim.acknowledges ||
+							      record->state == STATE_RUNNING);
 	blocking_start(record, &command->claim);
 	ledger_own(ledger, record);
 	if (plan->must_wait)
@@ -367,9 +300,6 @@ static int claim_new(struct ledger *ledger, struct store_command *command, int64
 	bool is_repeated;
 	int r;
 
-	r = command->claim.named ? check_named_key(ledger, command) : 0;
-	if (r != 0)
-		return r;
 	key_sharing_begin(command, NULL);
 	r = ledger_check_origin(ledger, command, &is_repeated);
 	if (r == 0)
@@ -471,10 +401,9 @@ static int keep_key_place(struct ledger *ledger, struct store_command *command,
 }
 
 /* An unsent version 1 write that version 2 sends relies on its key, so no load may count it. */
-static int leave_task(struct ledger *ledger, const struct store_command *command,
-		      struct store_operation *record)
+static int leave_task(struct ledger *ledger, struct store_operation *record)
 {
-	if (!command->claim.is_version_2 || !(record->origin.flags & ORIGIN_TASK))
+	if (!(record->origin.flags & ORIGIN_TASK))
 		return 0;
 	record->origin.flags &= ~(uint64_t)(ORIGIN_TASK | ORIGIN_TASK_KEPT);
 	return ledger->rows->origin_flags_put(ledger, id_op(&record->id), record->origin.flags);
@@ -569,7 +498,7 @@ static int claim_pick_up(struct ledger *ledger, struct store_command *command,
 	ledger_own(ledger, record);
 	r = ledger_update(ledger, record);
 	if (r == 0 && before == STATE_QUEUED)
-		r = leave_task(ledger, command, record);
+		r = leave_task(ledger, record);
 	if (r == 0 && before == STATE_QUEUED)
 		r = unsent_begin_attempt(ledger, record, &rule, ACTOR_CALLER);
 	if (r == 0 && lock.key)
@@ -578,8 +507,6 @@ static int claim_pick_up(struct ledger *ledger, struct store_command *command,
 		r = ledger_put_sending(ledger, op, command->fence, record->sent_ms);
 	if (r == 0)
 		r = keep_key_place(ledger, command, record);
-	if (r == 0)
-		r = named_take_over(ledger, command, op);
 	if (r == 0 && rule.flags & RULE_REQUEST) /* what is sent now, maybe in other bytes */
 		r = ledger_put_request(ledger, op, &command->claim.request);
 	if (r == 0)

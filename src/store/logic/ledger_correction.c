@@ -44,7 +44,7 @@ int ledger_read_corrected(struct ledger *ledger, struct store_command *command,
 	int r = 0;
 
 	command->claim.predecessor_count = 0;
-	if (command->claim.repeat.match || (!record->refusal.len && is_repeat))
+	if (!record->refusal.len && is_repeat)
 		return 0;
 	while (r == 0 && count < STORE_CORRECTIONS_MAX &&
 	       (r = read_predecessor(ledger, earlier, command->mem, &earlier)) == 0) {

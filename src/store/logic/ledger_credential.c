@@ -145,9 +145,6 @@ int ledger_renew_credentials(struct ledger *ledger, struct store_command *comman
 		*out_changes = true;
 	} else if (r > 0) {
 		r = ledger_put_request(ledger, op, &request);
-		if (r == 0 && record->origin.flags & ORIGIN_TASK)
-			r = alias_write(ledger, alias_proof(PROOF_RENEWED, NULL, op,
-							    &(struct proof){.op = op}));
 		if (r == 0 && record->state == STATE_QUEUED &&
 		    (record->answer.status == 401 || record->answer.status == 403))
 			r = retry_now(ledger, command, record);

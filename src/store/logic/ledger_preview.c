@@ -1,7 +1,7 @@
 /*
  * Request previews: what an unknown operation sent, for operators (gate/preview/preview.h).
- * An operation keeps its first preview, encrypted, until it is purged. The newest requests that
- * it held are kept in the same way, as lines of one row under its negated key.
+ * An operation keeps its first preview, encrypted, until it is purged. Version 1 kept the
+ * requests that it held in the same way, as lines of one row under its negated key.
  */
 #include "store/logic/ledger.h"
 
@@ -37,44 +37,6 @@ static int read_row(struct ledger *ledger, int64_t key, struct arena *mem, struc
 	return r == FAIL_MEMORY ? r : 0; /* a damaged preview is logged, and hides nothing else */
 }
 
-static void merge_held(struct str newest, struct str older, struct buf *out)
-{
-	struct str name = str_of(newest.at, str_find(newest, ',')), line;
-	size_t count = 1;
-
-	buf_append_str(out, newest);
-	while (count < STORE_HELD_REQUESTS_MAX && older.len && str_split(&older, '\n', &line)) {
-		if (str_starts_with(line, name) || out->len + line.len >= STORE_HELD_BYTES_MAX)
-			continue;
-		buf_append_byte(out, '\n');
-		buf_append_str(out, line);
-		count++;
-	}
-}
-
-static int put_held(struct ledger *ledger, int64_t op, struct str newest)
-{
-	struct stored_text stored;
-	struct arena mem;
-	struct str older;
-	struct buf lines;
-	int r;
-
-	arena_init(&mem, INT32_MAX);
-	buf_init(&lines, STORE_HELD_BYTES_MAX);
-	r = read_row(ledger, -op, &mem, &older);
-	merge_held(newest, older, &lines);
-	if (r == 0 && lines.is_spoiled)
-		r = FAIL_MEMORY;
-	if (r == 0)
-		r = ledger_seal_text(ledger, preview_place(-op), buf_str(&lines), &stored);
-	if (r == 0)
-		r = ledger->rows->preview_put(ledger, -op, stored);
-	buf_fini(&lines);
-	arena_fini(&mem);
-	return r;
-}
-
 int ledger_preview(struct ledger *ledger, const struct store_command *command)
 {
 	struct store_operation record = {0};
@@ -86,8 +48,6 @@ int ledger_preview(struct ledger *ledger, const struct store_command *command)
 		return STORE_ABSENT;
 	if (record_is_erased(&record))
 		return 0;
-	if (command->kind == STORE_HELD_PREVIEW)
-		return put_held(ledger, id_op(&record.id), command->preview);
 	return ledger_put_preview(ledger, &record, command->preview);
 }
 

@@ -19,8 +19,6 @@
 #include "store/logic/keys/superseded.h"
 #include "store/logic/pending/caps.h"
 #include "store/logic/sharing.h"
-#include "store/logic/version_1/former_keys.h"
-#include "store/logic/version_1/named_keys.h"
 
 #include <stdlib.h>
 #include <sys/param.h>
@@ -45,11 +43,10 @@ bool claim_has_rule(const struct store_command *command)
 {
 	const struct rule_facts *rules = &command->claim.rules;
 
-	return rules->has_unique || rules->has_once || rules->has_lock || rules->has_budget ||
-	       rules->opens_budget || rules->caps || command->operation.is_dispatched ||
-	       command->operation.probe.len || command->operation.retry_of.len ||
-	       command->claim.request.method.len || command->approval.needed ||
-	       command->operation.state == STATE_QUEUED ||
+	return rules->has_unique || rules->has_lock || rules->has_budget || rules->opens_budget ||
+	       rules->caps || command->operation.is_dispatched || command->operation.probe.len ||
+	       command->operation.retry_of.len || command->claim.request.method.len ||
+	       command->approval.needed || command->operation.state == STATE_QUEUED ||
 	       command->operation.state == STATE_AWAITING_APPROVAL;
 }
 
@@ -167,20 +164,12 @@ int ledger_judge_identity(struct ledger *ledger, struct store_command *command,
 
 	if (!command->claim.rules.has_unique || command->claim.declared)
 		return 0;
-	r = named_find_owner(ledger, command, &record);
-	if (r == STORE_ABSENT) {
-		r = find_servers_owner(ledger, command, plan, &record);
-		if (r == 0)
-			r = named_check_declared_owner(ledger, command, record);
-	}
-	if (r == STORE_ABSENT)
-		r = former_keys_find_owner(ledger, command, &record);
+	r = find_servers_owner(ledger, command, plan, &record);
 	if (r == STORE_SERVER_UNCLEAR)
 		return r;
 	if (r == STORE_ABSENT)
 		return 0;
-	if (r == 0 && command->claim.relation != NAMED_SAME_CALLER &&
-	    command->claim.relation != NAMED_NEW_CREDENTIAL) {
+	if (r == 0 && !claim_may_reuse(command, record)) {
 		command->record = record;
 		r = ledger_read_status(ledger, record);
 		return r < 0 ? r : STORE_FOREIGN;
@@ -407,16 +396,13 @@ static unsigned flags_of(const struct store_command *command)
 {
 	const struct rule_facts *rules = &command->claim.rules;
 
-	return (rules->has_unique || rules->has_once ? RULE_IDENTITY : 0u) |
+	return (rules->has_unique ? RULE_IDENTITY : 0u) |
 	       (command->claim.declared ? RULE_DECLARED : 0u) |
 	       (command->claim.declared && command->claim.declared->is_per_content
 			? RULE_PER_CONTENT
 			: 0u) |
 	       (command->claim.declared && command->claim.declared->has_hold ? RULE_HAS_HOLD : 0u) |
-	       (command->claim.is_version_2 ? RULE_EXPIRES : 0u) |
-	       (command->finish.for_ms ? RULE_FINISHES : 0u) |
-	       (command->claim.named ? RULE_NAMED : 0u) |
-	       (command->claim.named && command->claim.named->is_attached ? RULE_ATTACHED : 0u) |
+	       RULE_EXPIRES | (command->finish.for_ms ? RULE_FINISHES : 0u) |
 	       (rules->has_lock ? RULE_LOCK : 0u) |
 	       (rules->has_lock && rules->has_version ? RULE_VERSION : 0u) |
 	       (rules->has_budget ? RULE_BUDGET : 0u) | (rules->opens_budget ? RULE_OPENS : 0u) |
@@ -488,8 +474,6 @@ int ledger_begin_rules(struct ledger *ledger, struct store_command *command,
 		r = ledger_put_request(ledger, op, &command->claim.request);
 	if (r == 0)
 		r = insert_rule(ledger, command, &rule);
-	if (r == 0 && rule.flags & RULE_NAMED)
-		r = named_take_keys(ledger, command);
 	if (r == 0 && rule.flags & RULE_APPROVAL)
 		r = ledger_begin_approval(ledger, command);
 	if (r < 0)

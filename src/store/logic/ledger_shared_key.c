@@ -51,19 +51,6 @@ int ledger_share_key(struct ledger *ledger, struct store_command *claim,
 	return 1;
 }
 
-bool ledger_has_same_client_key(const struct ledger *ledger, const struct store_command *claim,
-				const struct store_operation *other)
-{
-	const struct recovery_record ours = recovery_record_read(claim->operation.probe);
-	const struct recovery_record theirs = recovery_record_read(other->probe);
-	int64_t for_ms = claim->claim.key_sharing.for_ms;
-
-	return for_ms && !str_equal(other->account, claim->operation.account) &&
-	       ours.key_source == RECOVERY_KEY_CLIENTS &&
-	       theirs.key_source == RECOVERY_KEY_CLIENTS && str_equal(ours.key, theirs.key) &&
-	       time_add(other->sent_ms, for_ms) > ledger->now_ms;
-}
-
 static void set_derived(struct store_key_sharing *sharing, const struct store_operation *from)
 {
 	char room[DOWNSTREAM_KEY_TEXT + 1];

@@ -33,8 +33,8 @@ enum rule_flag {
 	RULE_DISPATCHED = 32,
 	RULE_REQUEST = 64, /* one was kept */
 	RULE_APPROVAL = 128,
-	RULE_NAMED = 256,     /* alias_named_key() leads to it */
-	RULE_ATTACHED = 512,  /* with RULE_NAMED: see store_named.is_attached */
+	RULE_NAMED = 256,     /* version 1: alias_named_key() leads to it */
+	RULE_ATTACHED = 512,  /* with RULE_NAMED: a run or wrapper made it */
 	RULE_DECLARED = 1024, /* its identity is a version 2 business key */
 	RULE_EXPIRES =
 		2048, /* it is purged after plain_ms if it did not execute and awaits a retry */
@@ -230,11 +230,10 @@ struct row_ops {
 	int (*tombstones_delete)(struct ledger *ledger, struct row_hit *hits, int count);
 	int (*tombstone_get)(struct ledger *ledger, int64_t op, int64_t *out_until_ms);
 
-	/* A put replaces the alias. Delivery stamps an operation's aliases, once. */
+	/* A put replaces the alias. */
 	int (*alias_put)(struct ledger *ledger, const struct hash *hash,
 			 const struct ledger_alias *alias);
 	int (*alias_get)(struct ledger *ledger, const struct hash *hash, struct ledger_alias *out);
-	int (*alias_deliver)(struct ledger *ledger, int64_t op);
 
 	/* If `is_sealed`, the body holds all encrypted fields and the others of them are empty. */
 	int (*request_put)(struct ledger *ledger, int64_t op, const struct store_request *request,
@@ -300,7 +299,7 @@ struct row_ops {
 	int (*notice_put)(struct ledger *ledger, int64_t op, uint32_t n, int64_t due_ms,
 			  bool was_tried);
 
-	/* A put leaves an existing preview alone, except under -op, which has the held requests. */
+	/* A put leaves an existing preview alone. The row under -op has held requests. */
 	int (*preview_put)(struct ledger *ledger, int64_t op, struct stored_text preview);
 	int (*preview_get)(struct ledger *ledger, int64_t op, struct stored_text *out);
 

@@ -51,18 +51,14 @@ bool claim_repeats(const struct store_command *claim, const struct store_operati
 }
 
 /* A header that the gateway does not know may be a credential, and so may an anonymous body. */
-bool claim_has_same_headers(const struct store_command *claim, const struct store_operation *record)
-{
-	return !header_digests_differ(record->header_digests, &claim->caller.headers,
-				      HEADERS_FOR_REUSE, NULL) &&
-	       (!header_digests_are_private(record->header_digests, &claim->caller.headers) ||
-		hash_equal(&claim->operation.fingerprint, &record->fingerprint));
-}
-
 bool claim_may_reuse(const struct store_command *claim, const struct store_operation *record)
 {
 	return str_equal(record->account, claim->operation.account) &&
-	       claim_has_tenant(claim, record) && claim_has_same_headers(claim, record);
+	       claim_has_tenant(claim, record) &&
+	       !header_digests_differ(record->header_digests, &claim->caller.headers,
+				      HEADERS_FOR_REUSE, NULL) &&
+	       (!header_digests_are_private(record->header_digests, &claim->caller.headers) ||
+		hash_equal(&claim->operation.fingerprint, &record->fingerprint));
 }
 
 bool record_is_dormant(const struct store_operation *record)
@@ -103,12 +99,6 @@ bool record_is_forbidden(const struct store_operation *record)
 	return record->state == STATE_FAILED && record->decided_by.len && !record->was_uncertain &&
 	       !str_equal(record->decided_by, STR("job")) &&
 	       !str_equal(record->decided_by, STR("gate"));
-}
-
-/* After a crash, an operation becomes unknown only when the next gateway starts. */
-int64_t record_once_end_ms(const struct store_operation *record, int64_t retention_ms)
-{
-	return time_add(record->epoch == 1 ? record->sent_ms : record->updated_ms, retention_ms);
 }
 
 bool record_is_refusal(const struct store_operation *record)

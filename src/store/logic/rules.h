@@ -30,10 +30,6 @@ bool claim_repeats(const struct store_command *claim, const struct store_operati
 /* The record holds the claim's business key. May the claim be given its result? */
 bool claim_may_reuse(const struct store_command *claim, const struct store_operation *record);
 
-/* The same test without the account and the tenant. */
-bool claim_has_same_headers(const struct store_command *claim,
-			    const struct store_operation *record);
-
 /* `other` has the claim's key and request. Is it another account's, and may it take effect? */
 bool claim_may_duplicate(const struct store_command *claim, const struct store_operation *other,
 			 int64_t now_ms);
@@ -59,9 +55,6 @@ bool record_awaits_report(const struct store_operation *record);
 
 /* Can `op cancel` keep the gateway from sending it, although it may have been made? */
 bool record_is_stoppable(const struct store_operation *record);
-
-/* When a doubtful write stops blocking under --once, as its success would have. */
-int64_t record_once_end_ms(const struct store_operation *record, int64_t retention_ms);
 
 /* Did the upstream definitely refuse its client's own attempt? Needs answer.status. */
 bool record_is_refusal(const struct store_operation *record);

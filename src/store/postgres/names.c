@@ -117,25 +117,6 @@ static int alias_get(struct ledger *ledger, const struct hash *hash, struct ledg
 	return r;
 }
 
-static int alias_deliver(struct ledger *ledger, int64_t op)
-{
-	struct pg_row *row = pg_of(ledger)->cache.tables[TABLE_ALIAS].first;
-	int r;
-
-	if (!pg_operation(ledger, op, &r))
-		return r < 0 ? r : 0;
-	for (; row; row = row->next_in_table) {
-		struct ledger_alias *alias = &((struct pg_alias *)row)->alias;
-
-		if (alias->op == op && !alias->delivered_ms)
-			alias->delivered_ms = ledger->now_ms;
-	}
-	return pg_write(ledger,
-			"UPDATE counterfoil.alias SET delivered_ms = $2"
-			" WHERE op = $1 AND delivered_ms = 0",
-			PG_VALUES(PG(op), PG(ledger->now_ms)));
-}
-
 void pg_name_rows(struct row_ops *rows)
 {
 	rows->new_id = new_id;
@@ -144,5 +125,4 @@ void pg_name_rows(struct row_ops *rows)
 	rows->peek_identity = peek_identity;
 	rows->alias_put = alias_put;
 	rows->alias_get = alias_get;
-	rows->alias_deliver = alias_deliver;
 }

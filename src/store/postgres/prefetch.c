@@ -2,7 +2,6 @@
 #include "store/postgres/ledger.h"
 
 #include "store/logic/pending/caps.h"
-#include "store/logic/version_1/entry.h"
 
 static void want_operation_by(struct pg_ledger *pg, union pg_key name, bool has_rule, bool locks)
 {
@@ -23,7 +22,7 @@ static void want_shared(struct pg_ledger *pg, enum token_kind kind, const struct
 
 static void want_rules(struct pg_ledger *pg, const struct rule_facts *rules)
 {
-	if (rules->has_unique || rules->has_once)
+	if (rules->has_unique)
 		want_operation_by(pg, pg_hash_name(pg, KIND_IDENTITY, &rules->unique), true, true);
 	if (rules->has_plain_unique)
 		want_operation_by(pg, pg_hash_name(pg, KIND_IDENTITY, &rules->plain_unique), true,
@@ -62,27 +61,6 @@ static void want_origin(struct pg_ledger *pg, const struct hash *origin)
 static void want_alias(struct pg_ledger *pg, struct hash name)
 {
 	pg_want(pg, TABLE_ALIAS, (union pg_key){name}, true);
-}
-
-static void want_digests(struct pg_ledger *pg, const struct store_digests *digests)
-{
-	for (size_t i = 0; digests && i < digests->count; i++)
-		want_alias(pg, digests->of_request[i].hash);
-}
-
-static void want_task(struct pg_ledger *pg, const struct store_task *task, int64_t op)
-{
-	struct hash aliases[TASK_ALIASES_MAX];
-	size_t count = task ? version_1_aliases(task, op, aliases) : 0;
-
-	for (size_t i = 0; i < count; i++)
-		want_alias(pg, aliases[i]);
-}
-
-static void want_former(struct pg_ledger *pg, const struct store_former *former)
-{
-	for (size_t i = 0; former && i < former->count; i++)
-		pg_want(pg, TABLE_NAME, pg_hash_name(pg, KIND_IDENTITY, &former->keys[i]), false);
 }
 
 static void want_declared(struct pg_ledger *pg, const struct store_declared *declared)
@@ -128,48 +106,8 @@ static void want_claim(struct pg_ledger *pg, const struct store_command *command
 				   alias_freed_write(&command->claim.rules.unique, 0, NULL).name);
 		return;
 	}
-	if (command->claim.repeat.server && command->claim.repeat.match <= MATCH_KEY) {
-		struct str token = ledger_server_token(command, &pg->cache.mem);
-
-		pg_want(pg, TABLE_NAME, pg_token_name(pg, operation->account, token), true);
-	}
 	if (command->claim.definitions.has_scoped_key)
 		want_alias(pg, command->claim.definitions.scoped_key);
-	for (enum alias_kind kind = 0; kind < ALIAS_KINDS; kind++) {
-		struct request_alias unused;
-
-		if (claim_has_alias(command, kind))
-			want_alias(pg, alias_claim(command, kind, &unused).name);
-	}
-	if (command->claim.repeat.digests)
-		want_alias(pg, command->claim.repeat.digests->upstream);
-	want_digests(pg, command->claim.repeat.digests);
-	want_task(pg, command->claim.repeat.task, 0);
-	for (size_t i = 0; command->claim.named && i < command->claim.named->count; i++)
-		want_alias(pg, command->claim.named->keys[i]);
-	if (command->claim.named)
-		want_former(pg, command->claim.named->former);
-}
-
-static void want_receipt(struct pg_ledger *pg, const struct store_receipt *receipt, int64_t op)
-{
-	want_task(pg, receipt->task, op);
-	if (receipt->task && op)
-		pg_want(pg, TABLE_OPERATION, pg_number(op), true);
-	if (receipt->is_task_only)
-		return;
-	if (receipt->kind == STORE_RECEIPT_BYPASS) {
-		want_alias(pg, receipt->digests->upstream);
-		want_alias(pg, receipt->digests->former_upstream);
-	} else if (receipt->kind == STORE_RECEIPT_HELD) {
-		pg_want(pg, TABLE_OPERATION, pg_number(id_op(&receipt->held)), true);
-	} else if (receipt->waiter) {
-		want_digests(pg, receipt->digests);
-		if (id_op(&receipt->sent))
-			want_alias(pg, receipt->digests->upstream);
-	} else {
-		pg_want(pg, TABLE_OPERATION, pg_number(op), true);
-	}
 }
 
 void pg_want_change(struct pg_ledger *pg, int64_t op)
@@ -207,14 +145,9 @@ void pg_want_command(struct pg_ledger *pg, const struct store_command *command)
 	case STORE_NOTE:
 	case STORE_AMEND:
 	case STORE_PREVIEW:
-	case STORE_HELD_PREVIEW:
 	case STORE_POSTPONE:
 	case STORE_PERMIT:
 		pg_want(pg, TABLE_OPERATION, pg_number(op), true);
-		break;
-	case STORE_LINK:
-		pg_want_link(pg, op);
-		pg_want_link(pg, id_op(&command->earlier));
 		break;
 	case STORE_PURGE:
 		for (size_t i = 0; i < command->purge.unknown_count; i++)
@@ -224,9 +157,6 @@ void pg_want_command(struct pg_ledger *pg, const struct store_command *command)
 	case STORE_DROP:
 		if (command->keep.document.kind == DOCUMENT_RUN)
 			pg_want_run(pg, command->keep.document.name);
-		break;
-	case STORE_DELIVERED:
-		want_receipt(pg, &command->receipt, op);
 		break;
 	default:
 		if (op)

@@ -147,7 +147,7 @@ static int preview_put(struct ledger *ledger, int64_t op, struct stored_text pre
 {
 	return pg_write(ledger,
 			"INSERT INTO counterfoil.preview VALUES ($1, $2, $3) ON CONFLICT (op)"
-			" DO UPDATE SET value = $2, is_sealed = $3 WHERE $1 < 0",
+			" DO NOTHING",
 			PG_VALUES(PG(op), PG(preview.bytes), PG(preview.is_sealed)));
 }
 

@@ -467,8 +467,6 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 			       " ORDER BY op DESC",
 	[SQL_ALIAS_PUT] = "INSERT OR REPLACE INTO alias VALUES(?1, ?2, ?3, ?4, ?5)",
 	[SQL_ALIAS_GET] = "SELECT op, delivered_ms, scope, connection FROM alias WHERE hash = ?1",
-	[SQL_ALIAS_DELIVER] =
-		"UPDATE alias SET delivered_ms = ?2 WHERE op = ?1 AND delivered_ms = 0",
 	[SQL_KNOWN_PUT] = "INSERT OR IGNORE INTO known VALUES(?1)",
 	[SQL_KNOWN_GET] = "SELECT 1 FROM known WHERE agent = ?1",
 	[SQL_NOTICE_PUT] = "INSERT INTO notice VALUES(?1, ?2, ?3, ?4, ?4, 0, ?4) ON CONFLICT(op, n)"
@@ -489,8 +487,7 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 			    "WHERE op = ?1 AND n = ?2",
 	[SQL_NOTICE_LAST] =
 		"SELECT n FROM notice WHERE op = ?1 AND n <= ?2 ORDER BY n DESC LIMIT 1",
-	[SQL_PREVIEW_PUT] = "INSERT INTO preview VALUES(?1, ?2)"
-			    " ON CONFLICT(op) DO UPDATE SET value = ?2 WHERE op < 0",
+	[SQL_PREVIEW_PUT] = "INSERT INTO preview VALUES(?1, ?2) ON CONFLICT(op) DO NOTHING",
 	[SQL_PREVIEW_GET] = "SELECT value FROM preview WHERE op = ?1",
 	[SQL_SUMMARY_ERASE] = "UPDATE operation SET summary = '' WHERE op = ?1",
 	[SQL_PROBE_ERASE] = "UPDATE rule SET probe = ?2 WHERE op = ?1",

@@ -72,8 +72,7 @@ static void remember(struct ledger *ledger, int64_t op, const struct store_opera
 	struct running *slot = running_slot(ledger, op, 0);
 	size_t len = record->account.len;
 
-	if (!slot || record->state != STATE_RUNNING || len > RUNNING_ACCOUNT_MAX ||
-	    record->origin.flags & ORIGIN_TASK) /* settling it needs the whole row */
+	if (!slot || record->state != STATE_RUNNING || len > RUNNING_ACCOUNT_MAX)
 		return;
 	*slot = (struct running){op,
 				 id_random(&record->id),
@@ -485,11 +484,6 @@ static int alias_get(struct ledger *ledger, const struct hash *hash, struct ledg
 		CELLS(COL(out->op), COL(out->delivered_ms), COL(out->scope), COL(out->connection)));
 }
 
-static int alias_deliver(struct ledger *ledger, int64_t op)
-{
-	return RUN(ledger, SQL_ALIAS_DELIVER, COL(op), COL(ledger->now_ms));
-}
-
 static int known_get(struct ledger *ledger, const struct hash *agent)
 {
 	return sql_get(ledger, SQL_KNOWN_GET, CELLS(COL(*agent)), NULL, NULL);
@@ -645,7 +639,6 @@ const struct row_ops sqlite_rows = {
 	.tombstone_get = tombstone_get,
 	.alias_put = alias_put,
 	.alias_get = alias_get,
-	.alias_deliver = alias_deliver,
 	.request_put = request_put,
 	.request_get = request_get,
 	.answer_put = answer_put,

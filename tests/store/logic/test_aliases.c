@@ -1,6 +1,6 @@
 /*
- * Each kind of alias has the name and columns that release 0.4.0 uses. Gateways of different
- * releases share these rows, so an expected value may change only if older releases accept it.
+ * Each kind of alias has the name and columns that release 0.4.0 uses. Stores keep these rows,
+ * so an expected value must not change.
  */
 #include "alias_rows.h"
 #include "ruled.h"
@@ -25,7 +25,22 @@ static void a_business_key_that_was_freed(void **state)
 	assert_table(rows, COUNT(rows));
 }
 
-/* An older release finds no operation -1, and so takes it for a purged neighbour. */
+/* As version 1 marked two identical writes. */
+static void store_duplicate(struct duplicate_link link)
+{
+	const struct hash name = alias_duplicate(link.op, &link).name;
+	char hex[2 * HASH_SIZE + 1] = "", sql[400];
+
+	hex_write(name.bytes, HASH_SIZE, hex);
+	snprintf(sql, sizeof(sql),
+		 "INSERT INTO alias (hash, op, delivered_ms, scope, connection)"
+		 " VALUES (x'%s', %" PRId64 ", 1, %" PRId64 ", %" PRId64 ");"
+		 "INSERT INTO term (op, hash) VALUES (%" PRId64 ", %d)",
+		 hex, link.op, link.earlier, link.later, link.op, STORE_TERM_DUPLICATE);
+	execute(sql);
+}
+
+/* A neighbour -1 has been purged. */
 static void a_duplicate_of_a_purged_write(void **state)
 {
 	struct row rows[] = {
@@ -40,8 +55,9 @@ static void a_duplicate_of_a_purged_write(void **state)
 	running = ruled_done(&world, ruled_claim(&world, "b"));
 	rows[1].delivered_ms = (int64_t)(bytes_to_u64(running.fingerprint.bytes) | 1);
 	rows[1].connection = (int64_t)bytes_to_u64(first.bytes + 8);
-	store_link(world.store, &running.id, &first, false);
 	world_close(&world);
+	store_duplicate((struct duplicate_link){OP, 0, OP + 2});
+	store_duplicate((struct duplicate_link){OP + 2, OP, 0});
 	open_world();
 	world.now_ms += DAY_MS;
 	assert_int_equal(world_do(&world, world_command(&world, STORE_PURGE)), 0);

@@ -4,7 +4,7 @@
  *
  * Each kind has a record, and a function that binds a record to its row:
  *
- *   r = alias_read(ledger, alias_task_head(&list, &head));
+ *   r = alias_read(ledger, alias_freed_key(op, &freed));
  */
 #ifndef STORE_LOGIC_ALIAS_H
 #define STORE_LOGIC_ALIAS_H
@@ -22,63 +22,18 @@ struct alias {
 /* All return 0 or a failure. Reading a missing row sets the record's stored fields to 0. */
 int alias_read(struct ledger *ledger, struct alias alias);
 int alias_write(struct ledger *ledger, struct alias alias);
-/* Sets delivered_ms in each record of `op` where it is 0. */
-int alias_set_delivered(struct ledger *ledger, int64_t op);
 
-/* The newest operation that was made for a request. */
-struct request_alias {
-	int64_t op;
-	int64_t delivered_ms;	   /* when a client first got its result; or 0 */
-	int64_t scope, connection; /* alias_claim() only: as in store_repeat */
-	int64_t open_writes;	   /* ALIAS_SCOPE only: in progress at its claim, with itself */
-	int64_t waiter, gateway;   /* alias_digest() only: who waits for it, and where; or 0 */
-};
-
-/* The numbers are part of stored names. */
-enum alias_kind {
-	ALIAS_IDENTICAL, /* the fingerprint, in any scope */
-	ALIAS_CALL,	 /* the fingerprint, or the first of repeat.digests, and the call id */
-	ALIAS_SIMILAR,	 /* repeat.similar, in one scope */
-	ALIAS_SCOPE,	 /* any write to one upstream, in one scope */
-	ALIAS_GROUP,	 /* any write of one group */
-	ALIAS_SERVER,	 /* the fingerprint, at one server */
-	ALIAS_UNKEYED,	 /* ALIAS_SIMILAR of repeat.unkeyed */
-	ALIAS_UNKEYED_ANYWHERE, /* the same in any scope of one server */
-	ALIAS_STORED_KINDS,
-	ALIAS_ALSO_SIMILAR = ALIAS_STORED_KINDS, /* ALIAS_SIMILAR of repeat.also_similar */
-	ALIAS_KINDS,
-};
-bool claim_has_alias(const struct store_command *claim, enum alias_kind kind);
-struct alias alias_claim(const struct store_command *claim, enum alias_kind kind,
-			 struct request_alias *record);
-/* A former ALIAS_SERVER record that a call from another scope has replaced. */
-struct alias alias_displaced(const struct store_command *claim, unsigned slot,
-			     struct request_alias *record);
-struct alias alias_digest(const struct store_digest *digest, struct request_alias *record);
-
-/* The newest HTTP write to an upstream. */
-struct last_write {
-	int64_t op;
-	int64_t bypassed_ms; /* when a later write went there without a claim; or 0 */
-	int64_t older_op;    /* an older operation that may have ended after its claim; or 0 */
-};
-struct alias alias_last_write(struct hash upstream, struct last_write *record);
+/* The newest HTTP write to an upstream, as release 0.3.0 stored it. */
+struct alias alias_last_write(struct hash upstream, int64_t *op);
 /* The `upstream` that release 0.3.0 stored. */
 struct hash alias_former_upstream(struct str account, struct str upstream, struct str host);
 
 /* An operator has allowed one repeat of an operation. */
 struct repeat_permit {
 	int64_t op, at_ms; /* releases up to 0.4.0 stored no time */
-	int64_t taken_by;  /* a task's run, PERMIT_USED or 0 */
-	int64_t use;	   /* enum permit_use */
+	int64_t taken_by;  /* not 0 if version 1 has used it */
 };
 struct alias alias_permit(const struct operation_id *id, struct repeat_permit *record);
-
-/* When a guarded retry of an operation was last held. */
-struct last_hold {
-	int64_t op, at_ms;
-};
-struct alias alias_last_hold(int64_t op, struct last_hold *record);
 
 /* An operation's neighbours among those with an identical request; 0: none; -1: all purged. */
 struct duplicate_link {
@@ -93,13 +48,6 @@ struct purged_duplicate {
 	int64_t fingerprint; /* the first bytes; never 0 */
 };
 struct alias alias_purged_duplicate(int64_t op, int position, struct purged_duplicate *record);
-
-/* Where an operation of a run or wrapper was sent. */
-struct store_place {
-	int64_t op;
-	int64_t server, scope, run; /* digests, as in store_repeat; a stored `run` is never 0 */
-};
-struct alias alias_place(int64_t op, struct store_place *record);
 
 /* The newest named write with a business key, and who made it. */
 struct named_holder {
@@ -125,13 +73,6 @@ struct first_request {
 	int64_t op, content;
 };
 struct alias alias_first_request(int64_t op, int64_t attempt, struct first_request *record);
-
-/* The newest recorded write with some content. */
-struct recorded_alias {
-	int64_t op, repeated; /* the operation that it repeats; or 0 */
-	int64_t run, form;    /* store_recorded's sender and headers */
-};
-struct alias alias_recorded(const struct store_recorded *write, struct recorded_alias *record);
 
 /* A resumed write's place in its lock's queue: a row key from when it was resumed. */
 struct queue_place {
@@ -176,90 +117,5 @@ struct search_link {
 struct alias alias_search(const struct store_operation *operation, struct search_link *record);
 /* The same by its operation, once there is a newer one. */
 struct alias alias_earlier_search(int64_t op, struct search_link *record);
-
-/* The lists of a task (task_list.h). The `op` of a head or cursor outlives the other entries. */
-struct task_head {
-	int64_t op, length;
-	/* LIST_CONTENT only. */
-	int64_t credential; /* of the first entry */
-	int64_t second;	    /* a write that its run made under a second credential; or 0 */
-};
-struct task_entry {
-	int64_t op, run, key; /* a write, the run that made it, and its store_task.key */
-	int64_t credential;
-};
-struct task_cursor {
-	int64_t op, position;
-};
-struct task_replay {
-	int64_t op, at_ms, credential; /* the last write that was replayed to a run */
-};
-struct task_reader {
-	int64_t op, waiter; /* the creation that is being replayed, and to which request */
-};
-struct task_mark {
-	int64_t op, at_ms;  /* when a run got this result; or 0. Release 0.4.0 stored 1. */
-	int64_t credential; /* that got it */
-};
-struct task_user {
-	int64_t op; /* a run has tried the write under this credential and under another */
-};
-struct task_holds {
-	int64_t op, count, last; /* the writes that `op` has held, and a digest of the newest */
-};
-struct alias alias_task_head(const struct hash *list, struct task_head *record);
-struct alias alias_task_entry(const struct hash *list, int64_t position, struct task_entry *record);
-struct alias alias_task_key(const struct hash *list, int64_t key, struct task_entry *record);
-struct alias alias_task_cursor(const struct hash *list, int64_t run, struct task_cursor *record);
-struct alias alias_task_replay(const struct hash *list, int64_t run, struct task_replay *record);
-struct alias alias_task_reader(const struct hash *list, int64_t run, struct task_reader *record);
-struct alias alias_task_mark(int64_t run, int64_t op, struct task_mark *record);
-struct alias alias_task_user(const struct hash *list, int64_t credential, struct task_user *record);
-struct alias alias_task_holds(int64_t op, enum permit_use use, struct task_holds *record);
-
-/* Evidence that overrides a guess. The numbers are part of stored names. */
-enum proof_kind {
-	PROOF_USER,   /* by operation; `value` is its user. By list and user: names their list. */
-	PROOF_ERROR,  /* by operation: see store_move.has_error */
-	PROOF_HANDLE, /* by store_handle_of(); `value` is store_task.is_named */
-	PROOF_LENT,   /* by route and key: run `value` got the result of `op`, which had `key` */
-	PROOF_KEPT_KEYS,   /* by route and enum key_place, or by host and once_route */
-	PROOF_DIGEST_KEYS, /* likewise */
-	PROOF_FREE_KEY,	   /* by operation: a run may use its idempotency key again */
-	PROOF_EXCLUSIVE,   /* by store_task.exclusive; `value` is the credential of `op` */
-	PROOF_RENEWED,	   /* by operation: its stored request was given another credential */
-};
-struct proof {
-	int64_t op, value, key;
-};
-struct alias alias_proof(enum proof_kind kind, const struct hash *of, int64_t by,
-			 struct proof *record);
-
-enum task_list { LIST_CONTENT, LIST_ROUTE, LIST_CREDENTIAL, LIST_KINDS };
-struct hash alias_list_name(const struct store_task *task, enum task_kind of, enum task_list kind);
-
-/* The operation that sent a task's marker, or that was imported for it. */
-struct task_marked {
-	int64_t op, is_provisional;
-};
-struct alias alias_task_marked(struct str marker, struct task_marked *record);
-
-/* The newest DELETE of a task on task->host in which that part was `text`. */
-struct task_delete {
-	int64_t op, previous; /* the one before it to its path; or 0 */
-	int64_t run, field;   /* that sent it; a digest of the name in a query such as ?id=7 */
-};
-enum deleted_part {
-	DELETED_HOST,
-	DELETED_PATH,
-	DELETED_NAME,
-	DELETED_COLLECTION,
-	PATCHED_PATH, /* not a DELETE: the newest PATCH to a path or its items */
-	DELETED_PARTS,
-};
-struct alias alias_task_delete(const struct store_task *task, enum task_kind of,
-			       enum deleted_part part, struct str text, struct task_delete *record);
-/* The same by its operation, if it has a `previous`. */
-struct alias alias_task_delete_of(int64_t op, struct task_delete *record);
 
 #endif

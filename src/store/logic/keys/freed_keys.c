@@ -2,7 +2,6 @@
 #include "store/logic/keys/freed_keys.h"
 
 #include "base/err.h"
-#include "store/logic/version_1/entry.h"
 
 enum {
 	LISTED_MAX = 100,		/* a lookup with more hits is inconclusive anyway */
@@ -21,16 +20,12 @@ int freed_keys_add(struct ledger *ledger, struct store_command *command)
 	command->record = record;
 	if (!operation_is_terminal(record->state))
 		return STORE_LOST;
-	/* It holds no business key in version 1, but stops its task. */
-	if (record_is_forbidden(record) && record->origin.flags & ORIGIN_TASK) {
-		command->permit = PERMIT_REPLACEMENT;
-		r = alias_write(ledger, alias_freed_key(freed.op, &freed));
-	}
-	r = command->permit ? r : ledger_read_owner(ledger, command, freed.op, NULL, &record);
+	/* Such a version 1 write holds no business key, but stopped its task. */
+	if (!(record_is_forbidden(record) && record->origin.flags & ORIGIN_TASK))
+		r = ledger_read_owner(ledger, command, freed.op, NULL, &record);
 	if (r != 0)
 		return r < 0 ? r : STORE_EXISTS;
-	r = command->permit ? version_1_carry_out(ledger, command)
-			    : alias_write(ledger, alias_freed_key(freed.op, &freed));
+	r = alias_write(ledger, alias_freed_key(freed.op, &freed));
 	return r == 0 ? ledger_say_administration(ledger, &command->administration) : r;
 }
 

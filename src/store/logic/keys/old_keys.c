@@ -1,9 +1,9 @@
 /*
  * Works out where an operation without a project was sent (see old_keys.h).
  *
- * It has no URL, only traces: the hosts in its run's record, the newest write to each host, and the
- * aliases that match its retries. Any of them may have been purged. So an operation is another
- * server's only on positive evidence, because that verdict lets its write run again.
+ * It has no URL, only traces: the hosts in its run's record, and the newest write to each host.
+ * Either may have been purged. So an operation is another server's only on positive evidence,
+ * because that verdict lets its write run again.
  */
 #include "store/logic/keys/old_keys.h"
 
@@ -14,7 +14,6 @@
 
 enum { RUN_HOSTS_LISTED = 8 }; /* a run's record leaves out the rest */
 
-static int trace_call(struct ledger *ledger, const struct store_command *claim, int64_t op);
 static int trace_request(struct ledger *ledger, const struct store_command *claim,
 			 const struct store_operation *record);
 
@@ -31,8 +30,6 @@ int old_keys_owner(struct ledger *ledger, const struct store_command *claim,
 	/* An alias for the host enters the tenant, so an equal one means that neither used any. */
 	if (record && keys->host.len && record->tenant == claim->operation.tenant)
 		owner = trace_request(ledger, claim, record);
-	else if (record && claim->claim.repeat.scope > 1) /* 1 is the gateway's own */
-		owner = trace_call(ledger, claim, id_op(&record->id));
 	if (owner < 0 || (owner == KEY_OWN && !keys->is_host_shared))
 		return owner;
 	if (keys->owns_none)
@@ -51,45 +48,15 @@ int old_keys_owner_at(struct ledger *ledger, const struct store_command *claim, 
 	return r < 0 ? r : old_keys_owner(ledger, claim, r == 0 ? record : NULL);
 }
 
-int old_keys_business_owner(struct ledger *ledger, const struct store_command *claim, int64_t op)
-{
-	const struct old_keys *keys = claim->claim.old_keys;
-	struct ledger_rule rule;
-	int r = keys && keys->rules->has_unique ? ledger_read_rule(ledger, op, &rule)
-						: STORE_ABSENT;
-
-	if (r != 0 || !(rule.flags & RULE_IDENTITY) ||
-	    !hash_equal(&rule.identity, &keys->rules->unique))
-		return r < 0 ? r : KEY_OF_PROJECT;
-	return old_keys_owner_at(ledger, claim, op);
-}
-
-/* The same scope is the same server. Another scope may only be another environment. */
-static int trace_call(struct ledger *ledger, const struct store_command *claim, int64_t op)
-{
-	static const enum alias_kind kinds[] = {ALIAS_SIMILAR, ALIAS_SCOPE};
-
-	for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
-		struct request_alias alias = {0};
-		int r = claim_has_alias(claim, kinds[i])
-				? alias_read(ledger, alias_claim(claim, kinds[i], &alias))
-				: 0;
-
-		if (r < 0 || alias.op == op)
-			return r < 0 ? r : KEY_OWN;
-	}
-	return KEY_UNCLEAR;
-}
-
 /* The key of the newest write through the record's upstream to `host`, 0, or a failure. */
 static int64_t newest_write(struct ledger *ledger, const struct store_operation *record,
 			    struct str host)
 {
 	const struct hash upstream = alias_former_upstream(record->account, record->upstream, host);
-	struct last_write last;
-	int r = alias_read(ledger, alias_last_write(upstream, &last));
+	int64_t op;
+	int r = alias_read(ledger, alias_last_write(upstream, &op));
 
-	return r < 0 ? r : last.op;
+	return r < 0 ? r : op;
 }
 
 /* Such as "a.test, b.test:8443", with only the first port of each name. 0, STORE_ABSENT. */

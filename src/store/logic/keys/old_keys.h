@@ -36,9 +36,6 @@ int old_keys_owner(struct ledger *ledger, const struct store_command *claim,
 /* The same for the operation with this key. */
 int old_keys_owner_at(struct ledger *ledger, const struct store_command *claim, int64_t op);
 
-/* The same, but KEY_OF_PROJECT unless that operation has the claim's business key. */
-int old_keys_business_owner(struct ledger *ledger, const struct store_command *claim, int64_t op);
-
 /* Where a business key is stored if another server's old operation has its usual hash. */
 struct hash old_keys_second_hash(const struct hash *unique);
 

@@ -5,7 +5,7 @@
  * found by its origin, a digest of key and request. The first operation of an origin is in the
  * token index, which costs no random write; the rare later ones are found by a scan.
  */
-#include "store/logic/version_1/entry.h"
+#include "store/logic/ledger.h"
 
 enum {
 	REPEATS_MAX = 1024, /* candidates examined; a claim with more is rejected */
@@ -29,12 +29,9 @@ static int judge(struct ledger *ledger, struct store_command *claim,
 static int check_other(struct ledger *ledger, struct store_command *claim, int64_t op)
 {
 	struct store_operation *other;
-	struct store_place place;
 	struct arena mem;
-	int r = ledger_read_server(ledger, claim, op, &place);
+	int r;
 
-	if (r != 0 || (place.server && place.server != claim->claim.repeat.server))
-		return r;
 	arena_init(&mem, RECORD_MEMORY);
 	r = ledger_read(ledger, op, &mem, &other);
 	if (r == 0 && other->refusal.len && !str_equal(other->account, claim->operation.account))
@@ -42,8 +39,7 @@ static int check_other(struct ledger *ledger, struct store_command *claim, int64
 	if (r == 0)
 		r = ledger_read_status(ledger, other);
 	if (r == 0)
-		r = claim->claim.is_version_2 ? judge(ledger, claim, other)
-					      : version_1_judge_origin(ledger, claim, other, op);
+		r = judge(ledger, claim, other);
 	if (r == STORE_CREDENTIAL_CHANGED && other->state == STATE_QUEUED &&
 	    ledger_read(ledger, id_op(&other->id), claim->mem, &claim->record) == 0)
 		claim->record->answer.status = other->answer.status; /* a 401 lets it be replaced */
@@ -51,29 +47,18 @@ static int check_other(struct ledger *ledger, struct store_command *claim, int64
 	return r == STORE_ABSENT ? 0 : r;
 }
 
-static int scan_repeats(struct ledger *ledger, const struct store_origin *origin,
-			bool any_principal, struct row_hit hits[REPEATS_MAX + 1])
-{
-	const struct row_scan scan = {.kind = SCAN_REPEATS,
-				      .from = any_principal ? INT64_MIN : origin->principal,
-				      .to = any_principal ? INT64_MAX : origin->principal,
-				      .origin = origin->request};
-
-	return ledger->rows->scan(ledger, &scan, hits, REPEATS_MAX + 1);
-}
-
 static int check_repeats(struct ledger *ledger, struct store_command *claim)
 {
 	const struct store_origin *origin = &claim->operation.origin;
 	bool any_principal = origin->flags & (ORIGIN_IMPLICIT | ORIGIN_RANDOM_KEY);
+	const struct row_scan scan = {.kind = SCAN_REPEATS,
+				      .from = any_principal ? INT64_MIN : origin->principal,
+				      .to = any_principal ? INT64_MAX : origin->principal,
+				      .origin = origin->request};
 	struct row_hit hits[REPEATS_MAX + 1];
-	int count =
-		scan_repeats(ledger, origin, any_principal || claim->claim.one_user.decision, hits);
+	int count = ledger->rows->scan(ledger, &scan, hits, REPEATS_MAX + 1);
 	int r = 0;
 
-	/* A key that so many accounts share identifies no caller, whichever write was lost. */
-	if (count > REPEATS_MAX && !any_principal)
-		count = scan_repeats(ledger, origin, false, hits);
 	if (count > REPEATS_MAX)
 		return STORE_CREDENTIAL_CHANGED;
 	for (int i = 0; r == 0 && i < count; i++)

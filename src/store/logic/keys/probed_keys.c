@@ -2,7 +2,6 @@
 #include "store/logic/keys/probed_keys.h"
 
 #include "store/logic/keys/erasure.h"
-#include "store/logic/version_1/evidence.h"
 
 enum { LINKS_MAX = 64 };
 

@@ -13,7 +13,8 @@
 
 #include <sys/param.h>
 
-#define TOOL_KEY_PREFIX "mcp-" /* of the keys that were generated for tool calls */
+#define AGAIN_KEY_PREFIX "again-" /* of the keys of confirmed repeats */
+#define TOOL_KEY_PREFIX	 "mcp-"	  /* of the keys that were generated for tool calls */
 
 static bool is_tool_call(const struct store_operation *write)
 {
@@ -37,7 +38,7 @@ static bool has_client_key(const struct store_operation *write, const struct led
 
 	return blocking_of(write).kind == BLOCKING_ALWAYS && !(rule->flags & RULE_IDENTITY) &&
 	       !str_starts_with(write->token, STR(KEYLESS_KEY_PREFIX)) &&
-	       !str_starts_with(write->token, STR(STORE_AGAIN_PREFIX)) &&
+	       !str_starts_with(write->token, STR(AGAIN_KEY_PREFIX)) &&
 	       !(is_tool_call(write) && str_starts_with(write->token, STR(TOOL_KEY_PREFIX)) &&
 		 random.len >= HASH_SIZE / 2 &&
 		 str_span(random, "0123456789abcdef-") == random.len);
@@ -87,4 +88,20 @@ int remembered_describe(struct ledger *ledger, const struct ledger_rule *rule, s
 		key->remembered_by = has_client_key(write, rule) ? REMEMBERED_BY_CLIENT_KEY
 								 : REMEMBERED_BY_CONTENT;
 	return key->is_in_task || key->remembered_by;
+}
+
+int remembered_permit(struct ledger *ledger, struct store_command *command)
+{
+	const struct operation_id *id = &command->operation.id;
+	struct repeat_permit permit = {.op = id_op(id), .at_ms = ledger->now_ms};
+	struct store_operation *record;
+	int r = ledger_read_id(ledger, id, command->operation.account, command->mem, &record);
+
+	if (r != 0)
+		return r;
+	command->record = record;
+	if (record->state != STATE_UNKNOWN && !operation_is_terminal(record->state))
+		return STORE_LOST;
+	r = alias_write(ledger, alias_permit(id, &permit));
+	return r == 0 ? ledger_say_administration(ledger, &command->administration) : r;
 }

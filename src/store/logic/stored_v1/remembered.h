@@ -8,4 +8,7 @@
 int remembered_describe(struct ledger *ledger, const struct ledger_rule *rule,
 			struct live_key *key);
 
+/* STORE_PERMIT without frees_key: the write is no longer remembered. */
+int remembered_permit(struct ledger *ledger, struct store_command *command);
+
 #endif

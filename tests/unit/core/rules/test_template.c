@@ -58,8 +58,11 @@ static void check_fill_at(const char *path, const char *text, const char *comman
 	action = declare_action(declare_json(fields, &mem), &mem);
 	assert_int_equal(
 		route_read(STR("/v1/{place}/things/{thing}"), &mem, &action.route, &detail), 0);
-	r = template_fill(str_from(text), &action, str_from(path), STR("tok/1"),
-			  command ? declare_json(command, &mem) : NULL, &mem, &filled);
+	r = template_fill_question(
+		str_from(text), &action,
+		&(struct template_values){str_from(path), STR("tok/1"),
+					  .command = command ? declare_json(command, &mem) : NULL},
+		&mem, &filled);
 	if (r != (expected ? 0 : TEMPLATE_ABSENT))
 		fail_msg("%s with %s: %d", text, command ? command : "nothing", r);
 	if (expected && !str_equal(filled, str_from(expected)))
@@ -156,8 +159,9 @@ static int fill_result(size_t count)
 	command.object.members = &member;
 	command.object.count = 1;
 	arena_init(&mem, MEMORY_MAX);
-	r = template_fill(STR("/p?r={reference}"), &action, STR("/"), STR("t"), &command, &mem,
-			  &filled);
+	r = template_fill_question(
+		STR("/p?r={reference}"), &action,
+		&(struct template_values){STR("/"), STR("t"), .command = &command}, &mem, &filled);
 	arena_fini(&mem);
 	return r;
 }
@@ -195,7 +199,10 @@ static void test_memory(void **state)
 	struct arena mem;
 
 	arena_init(&mem, 0);
-	assert_int_equal(template_fill(STR("/p"), &action, STR("/"), STR("t"), NULL, &mem, &text),
+	assert_int_equal(template_fill_question(
+				 STR("/p"), &action,
+				 &(struct template_values){STR("/"), STR("t"), .command = NULL},
+				 &mem, &text),
 			 FAIL_MEMORY);
 	assert_int_equal(template_finish(STR("/p"), &id, &mem, &text), FAIL_MEMORY);
 	assert_null(text.at);

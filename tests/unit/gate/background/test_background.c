@@ -310,7 +310,6 @@ static struct store_command claim(struct world *world, const char *path, enum op
 {
 	struct store_command command = {
 		.kind = STORE_CLAIM,
-		.claim.is_version_2 = true,
 		.claim.retention_ms = 3600000,
 		.operation =
 			{

@@ -83,8 +83,10 @@ struct ask probes_ask(struct probes *probes, const char *name, const char *body)
 
 	*policy = (struct policy){
 		.settings = probes->settings, .action = action, .max_body = FILE_MAX};
-	r = template_fill(ask.inquiry->get, action, ask.request.target, ask.token,
-			  read_request(&ask).command, mem, &ask.target);
+	r = template_fill_question(ask.inquiry->get, action,
+				   &(struct template_values){ask.request.target, ask.token,
+							     .command = read_request(&ask).command},
+				   mem, &ask.target);
 	assert_int_equal(r, 0);
 	assert_int_equal(template_finish(ask.target, &operation, mem, &ask.target), 0);
 	return ask;

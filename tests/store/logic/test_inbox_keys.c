@@ -1,11 +1,10 @@
-/* Version 1's claim of a business key, in which the store decides what a second write gets. */
+/* The `unique` rule of an inbox, under which the store decides what a second write gets. */
 #include "ruled.h"
 
 static struct store_command *unique(struct store_command *claim, char identity)
 {
 	ruled_unique(claim, identity);
 	claim->claim.declared = NULL;
-	claim->claim.is_version_2 = false;
 	return claim;
 }
 
