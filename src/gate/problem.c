@@ -223,8 +223,7 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 				  "An operator can send only a background write that has "
 				  "left its queue, and only within its budget and caps."},
 	[PROBLEM_NOT_ERASABLE] = {"not-erasable", 409, "Operation cannot be erased", ADVICE_STOP, 0,
-				  "Only a finished operation can be erased, and only while no "
-				  "gateway of release 0.7.0 or earlier is running."},
+				  "Only a finished operation can be erased."},
 	[PROBLEM_AUDIT_EPOCH] =
 		{"audit-epoch", 409, "Audit log key epoch cannot be changed now", ADVICE_STOP, 0,
 		 "Keys can be rotated only after the previous rotation is published. The data key "
@@ -498,7 +497,7 @@ static void write_titled(struct buf *out, const struct problem_facts *facts)
 /* NULL unless it refuses a write. */
 static const char *lead_of(const struct problem_facts *facts)
 {
-	if (facts->lead || !facts->is_version_2 || facts->is_query)
+	if (facts->lead || !facts->is_for_client || facts->is_query)
 		return facts->lead;
 	switch (problem_advice(facts)) {
 	case ADVICE_QUERY:
@@ -598,7 +597,7 @@ static void write_sdk_fields(struct json_writer *json, const struct problem_fact
 		json_pair(json, "type", error_type(facts));
 		json_pair(json, "code", str_from(problem_kind(facts->problem)->slug));
 		json_pair(json, "message", buf_str(&message));
-		if (facts->is_version_2)
+		if (facts->is_for_client)
 			json_pair(json, "detail", buf_str(&message));
 		json_close_object(json);
 	}

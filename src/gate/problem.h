@@ -108,7 +108,6 @@ struct problem_facts {
 	int after_s;	 /* seconds; -1: the kind's own */
 	bool has_advice; /* otherwise the kind's own applies */
 	enum advice advice;
-	const char *title;		     /* NULL: the kind's own */
 	const char *detail;		     /* this occurrence's own sentence; NULL: none */
 	const struct operation_id *id;	     /* of the operation it is about; NULL: none */
 	enum operation_state state;	     /* of that operation */
@@ -125,10 +124,10 @@ struct problem_facts {
 	struct str rpc_id;	      /* of the JSON-RPC call that it answers, as JSON; or empty */
 
 	/* See gate/flow/declared/wording.h. */
-	bool is_version_2;
-	bool is_query;	   /* it answers the status API, so it refuses no write */
-	bool prefers_json; /* error_format: json */
-	const char *lead;  /* what happened, and what the caller should do; NULL: the kind's own */
+	bool is_for_client; /* not for the admin API, so it gets a lead */
+	bool is_query;	    /* it answers the status API, so it refuses no write */
+	bool prefers_json;  /* error_format: json */
+	const char *lead;   /* what happened, and what the caller should do; NULL: the kind's own */
 	bool ends_by_itself;  /* it refuses a tool call, and needs no operator */
 	int64_t finish_by_ms; /* the gateway finishes the write until then, without a retry; or 0 */
 };

@@ -11,7 +11,6 @@
 #include "gate/caller/header_roles.h"
 #include "gate/caller/names.h"
 #include "gate/caller/tenant.h"
-#include "net/server.h"
 #include "json/json.h"
 
 enum {
@@ -228,10 +227,9 @@ static uint64_t user_of_cookies(const struct settings *settings, struct str cook
 }
 
 /* A secret that selects a tenant cannot be in the key, which must survive its renewal. */
-int64_t principal_request_user(enum digest_format format, const struct settings *settings,
-			       const struct http_request *http)
+int64_t principal_request_user(const struct settings *settings, const struct http_request *http)
 {
-	uint64_t sum = tenant_digests_in(format, settings, http).secret;
+	uint64_t sum = tenant_digests_in(DIGESTS_VERSION_1, settings, http).secret;
 
 	for (size_t i = 0; i < http->field_count; i++) {
 		const struct http_field *field = &http->fields[i];
@@ -244,12 +242,4 @@ int64_t principal_request_user(enum digest_format format, const struct settings 
 			sum += principal_user(field->value);
 	}
 	return (int64_t)sum;
-}
-
-int64_t principal_exchange_user(const struct settings *settings, const struct exchange *exchange)
-{
-	if (settings->accounts.from == SETTINGS_ACCOUNTS_JWT &&
-	    !adoption_is_remote(exchange->adoption))
-		return 0;
-	return principal_request_user(DIGESTS_VERSION_2, settings, &exchange->request);
 }

@@ -7,7 +7,6 @@
 
 #include "base/hash.h"
 #include "config/settings.h"
-#include "gate/caller/digest_format.h"
 #include "http/http.h"
 
 /*
@@ -25,12 +24,7 @@ uint64_t principal_signer(struct str credential);
 /* A digest of the user that Basic authentication or a JWT's subject names; or 0. Unverified. */
 uint64_t principal_user(struct str credential);
 
-/* The same for all of its credentials and cookies, as named_caller.user. */
-int64_t principal_request_user(enum digest_format format, const struct settings *settings,
-			       const struct http_request *http);
-
-/* The same, but 0 if Authorization is a verified JWT, because its subjects share an account. */
-struct exchange;
-int64_t principal_exchange_user(const struct settings *settings, const struct exchange *exchange);
+/* The same for all of its credentials and cookies, as version 1 stored it. */
+int64_t principal_request_user(const struct settings *settings, const struct http_request *http);
 
 #endif

@@ -71,13 +71,6 @@ bool key_is_uuid(struct str key)
 	return uuid_of(key).len > 0;
 }
 
-/* Outside AWS, a client token may be data, such as the device that a message goes to. */
-bool key_is_field_name(struct str name, bool is_aws)
-{
-	return name_has_ending(name, "idempotencykey idempotencytoken") ||
-	       (is_aws && name_has_ending(name, AWS_TOKEN_FIELDS));
-}
-
 bool key_is_hex(struct str key)
 {
 	return key.len == UUID_DIGITS &&

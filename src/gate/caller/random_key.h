@@ -43,7 +43,4 @@ bool key_has_random_uuid(struct str key);
 	"ClientToken clientToken ClientRequestToken clientRequestToken "                           \
 	"IdempotencyToken idempotencyToken"
 
-/* Does a field of this name hold an idempotency key? */
-bool key_is_field_name(struct str name, bool is_aws);
-
 #endif

@@ -599,8 +599,7 @@ static enum step met_other_sender(struct request *request, const struct sender_c
 	if ((record_is_unsent(operation) || is_replaced) && !request->is_maker &&
 	    hash_equal(&operation->fingerprint, &request->fingerprint))
 		return start_anew(request);
-	request->decided = (struct declared_result){CONTRACT_OTHER_CALLER, operation->id,
-						    operation->created_ms};
+	request->decided = (struct declared_result){CONTRACT_OTHER_CALLER, operation->id};
 	return declared_refuse_caller(request, sender);
 }
 

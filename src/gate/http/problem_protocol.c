@@ -14,7 +14,7 @@ enum { DETECTION_MEMORY = 8 * 1024 * 1024 };
 
 void problem_apply_settings(const struct settings *settings, struct problem_facts *facts)
 {
-	facts->is_version_2 = true;
+	facts->is_for_client = true;
 	facts->prefers_json = settings->error_format == SETTINGS_ERRORS_JSON;
 }
 

@@ -9,7 +9,7 @@
 void problem_detect_protocol(const struct settings *settings, struct exchange *exchange,
 			     struct problem_facts *facts);
 
-/* Sets only is_version_2 and prefers_json, which the function above sets too. */
+/* Sets only is_for_client and prefers_json, which the function above sets too. */
 void problem_apply_settings(const struct settings *settings, struct problem_facts *facts);
 
 #endif

@@ -13,7 +13,6 @@
 enum { COVERAGE_ROUTES_MAX = 12, COVERAGE_ACTIONS_MAX = 32, COVERAGE_NAME_SIZE = 72 };
 
 struct run_coverage {
-	atomic_uint gateways;	    /* that have kept it */
 	atomic_bool has_nested_run; /* which may have taken the requests to a host */
 	atomic_uint route_count;    /* may exceed the room by one */
 	struct report_place routes[COVERAGE_ROUTES_MAX];

@@ -53,7 +53,6 @@ struct forward {
 	int status;		 /* 0: no answer */
 	int64_t declared_length; /* of the body; -1: unknown */
 	enum operation_event event;
-	bool shows_result;  /* a 303 that points to a resource */
 	bool invites_retry; /* EVENT_NOT_SENT by a refusal that the caller must see, such as 401 */
 	const char *why_failed;	   /* a transport's reason for EVENT_REFUSED; or NULL */
 	struct buf answer_headers; /* end-to-end lines, as they are kept */

@@ -182,7 +182,6 @@ static void classify(struct forward *forward)
 					 buf_str(&forward->answer_body));
 	response.rpc = forward->rpc;
 	response.shows_result = response.status == 303 && shows_result(forward);
-	forward->shows_result = response.shows_result;
 	response.has_failed = forward->facts.has_failed || error == RESPONSE_REFUSAL;
 	if (error == RESPONSE_ERROR && !response.has_failed && policy_has_business_key(policy))
 		response.rpc = forward->rpc = RPC_UNKNOWN; /* its key is neither done nor free */

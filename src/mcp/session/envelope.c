@@ -122,8 +122,7 @@ static bool read_former(struct mcp_envelope *envelope, struct header_request sub
 								     : former->caller.account,
 				  &exchange->mem, &headers) != 0)
 		return false;
-	envelope->named.user =
-		principal_request_user(DIGESTS_VERSION_1, &former->settings, &former->head);
+	envelope->named.user = principal_request_user(&former->settings, &former->head);
 	read_named(envelope, &subject, &former->head, &headers);
 	return true;
 }

@@ -23,7 +23,7 @@ struct str mcp_describe_refusal(struct mcp_call *call, struct request_result res
 
 	if (call->request)
 		wording_complete(call->request, &result);
-	result.problem.is_version_2 = true;
+	result.problem.is_for_client = true;
 	buf_init(&out, TEXT_MAX);
 	if (result.problem.problem == PROBLEM_APPROVAL_PENDING)
 		write_approval(&out, call, id);

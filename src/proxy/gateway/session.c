@@ -327,7 +327,6 @@ struct run_session *run_session_start(struct attach_hub *hub, struct run_shared 
 	session->is_for_wrappers = !shared->port;
 	shared->report.is_kept = true;
 	shared->report.connecting = 0;
-	shared->coverage.gateways++;
 	mem = &session->mem;
 	arena_init(mem, SESSION_MEMORY);
 	snprintf(session->key, sizeof(session->key), "%s", hello->key);

@@ -92,8 +92,7 @@ static bool meet_end(struct request *request, enum step *out_step)
 		meet(request, &(struct declared_hit){.record = write, .write = WRITE_DONE});
 		return true;
 	}
-	request->decided =
-		(struct declared_result){CONTRACT_REPORT_END, write->id, write->created_ms};
+	request->decided = (struct declared_result){CONTRACT_REPORT_END, write->id};
 	meet(request, &(struct declared_hit){.record = write, .write = WRITE_FAILED});
 	if (write->state == STATE_QUEUED)
 		return go_to(request_report_unsent(request), out_step);
@@ -141,7 +140,6 @@ bool declared_decide(struct request *request, enum step *out_step)
 	request->decided = (struct declared_result){.verdict = contract_decide(&facts)};
 	if (match.hit) {
 		request->decided.write = match.hit->record->id;
-		request->decided.written_ms = match.hit->record->created_ms;
 		request->decided.is_keyed_retry = match.is_keyed_retry;
 		request->decided.is_dropped_repeat =
 			claim->is_per_content && request->rules.unique_ms &&

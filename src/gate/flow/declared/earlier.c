@@ -349,8 +349,7 @@ static enum step met_former_credential(struct request *request)
 
 	if (!version_1_is_renewal(request, &request->command.operation)) {
 		request->decided = (struct declared_result){CONTRACT_OTHER_CALLER,
-							    request->command.operation.id,
-							    request->command.operation.created_ms};
+							    request->command.operation.id};
 		return declared_refuse_caller(request, &other);
 	}
 	request->input.caller.evidence.legacy_account = request->command.operation.account;

@@ -10,7 +10,6 @@
 struct declared_result {
 	enum contract_verdict verdict;
 	struct operation_id write; /* that it met; or zero. Only for operators if it is another's */
-	int64_t written_ms;	   /* when that write was claimed */
 	struct str differing;	   /* names of what differs, as in "amount, header X-Worker" */
 	struct str tolerated;	   /* likewise, of the fields that may_differ covered */
 	bool has_other_header;	   /* among `differing` */

@@ -42,9 +42,9 @@ void wording_complete(const struct request *request, struct request_result *resu
 	struct str reason = problem->detail ? request->command.operation.reason : STR("");
 	bool needs_no_operator = request->recovers_itself || request->must_settle;
 
-	if (!problem->problem || problem->is_version_2)
+	if (!problem->problem || problem->is_for_client)
 		return;
-	problem->is_version_2 = true;
+	problem->is_for_client = true;
 	problem->ends_by_itself = request->input.is_tool_call && ends_by_itself(request, problem);
 	needs_no_operator |= problem->ends_by_itself;
 	if (!problem->lead && explain_hold(request, problem))

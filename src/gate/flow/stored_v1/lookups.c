@@ -446,7 +446,7 @@ static bool may_name_other_user(const struct former_caller *former,
 {
 	const struct caller_evidence *evidence = &former->caller.evidence;
 
-	return principal_request_user(DIGESTS_VERSION_1, &former->settings, &former->head) &&
+	return principal_request_user(&former->settings, &former->head) &&
 	       (evidence->is_password ||
 		write->origin.principal != origin_principal(&write->origin, &evidence->principal));
 }
@@ -470,7 +470,7 @@ static enum sender_relation relate_attached(const struct request *request,
 	if (!is_in_account(request, write) && !may_be_one_user(request, write))
 		return SENDER_OTHER_ACCOUNT;
 	if (!request->policy.transport) {
-		user = principal_request_user(DIGESTS_VERSION_1, &former->settings, &former->head);
+		user = principal_request_user(&former->settings, &former->head);
 		credential = (int64_t)former->caller.evidence.signer;
 	}
 	if (user && user != lookup->first.user)

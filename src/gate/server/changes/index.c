@@ -17,7 +17,7 @@
 
 enum {
 	PROJECTS_MAX = 32,	  /* entries for one definition */
-	LARGE_INDEX = 1024,	  /* entries; release 0.10.0 reads no more */
+	LARGE_INDEX = 1024,	  /* entries, beyond which ended ones are reused */
 	OWNER_SIZE = 16 + 16 + 1, /* bytes of a line: project and flags, in hexadecimal */
 	OWNERS_MAX = 1024,	  /* lines of one definition; the oldest is dropped */
 	ALL_OWNERS_MAX = 1 << 20, /* lines of all, which each load reads */
