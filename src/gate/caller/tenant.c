@@ -198,12 +198,6 @@ void tenant_identify_in(enum digest_format format, const struct settings *settin
 	caller->evidence.tenant = digests.plain;
 }
 
-struct tenant_digests tenant_digests_of(const struct settings *settings,
-					const struct http_request *request)
-{
-	return tenant_digests_in(DIGESTS_VERSION_2, settings, request);
-}
-
 void tenant_identify(const struct settings *settings, const struct settings_upstream *upstream,
 		     const struct http_request *request, struct caller *caller)
 {

@@ -33,12 +33,10 @@ struct tenant_digests {
 	uint64_t ignored; /* the part of `guessed` that does not separate business keys */
 };
 
-struct tenant_digests tenant_digests_of(const struct settings *settings,
-					const struct http_request *request);
-
-/* These two in a given format. */
 struct tenant_digests tenant_digests_in(enum digest_format format, const struct settings *settings,
 					const struct http_request *request);
+
+/* tenant_identify() in a given format. */
 void tenant_identify_in(enum digest_format format, const struct settings *settings,
 			const struct settings_upstream *upstream,
 			const struct http_request *request, struct caller *caller);

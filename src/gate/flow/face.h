@@ -9,7 +9,6 @@
 #ifndef GATE_FACE_H
 #define GATE_FACE_H
 
-#include "core/rules/named_key.h"
 #include "gate/caller/credential_check.h"
 #include "gate/caller/sender.h"
 #include "gate/problem.h"
@@ -45,13 +44,9 @@ struct request_input {
 
 	/* What a tool call's stored version 1 keys were made of; see flow/stored_v1/lookups.c. */
 	struct {
-		struct named_target target; /* for HTTP, only its account and tenant */
-		uint64_t guessed_tenant;    /* see tenant_digests.guessed */
-		uint64_t ignored_tenant;    /* see tenant_digests.ignored */
-		struct str former_server;   /* whose keys also hold; or empty */
-		int64_t credential,
-			user;	  /* see named_caller; a credential of 0 means the account */
-		bool is_attached; /* otherwise target.account is ignored */
+		struct str server;	  /* empty: that of its action */
+		struct str former_server; /* whose keys also hold; or empty */
+		int64_t credential, user; /* digests; a credential of 0 means the account */
 	} named;
 
 	/* the write, as it is fingerprinted and sent upstream */

@@ -91,9 +91,8 @@ static int64_t digest_first_url(const struct mcp_session *session, struct exchan
 }
 
 static void read_named(struct mcp_envelope *envelope, const struct header_request *subject,
-		       const struct http_request *http, const struct header_check *headers)
+		       const struct header_check *headers)
 {
-	const struct tenant_digests tenant = tenant_digests_of(subject->settings, http);
 	const struct caller *caller = subject->caller;
 	struct hasher hasher;
 
@@ -102,9 +101,6 @@ static void read_named(struct mcp_envelope *envelope, const struct header_reques
 	hasher_add_part(&hasher, caller->evidence.signer ? STR("") : caller->account);
 	header_digests_hash(headers, 0, &hasher);
 	envelope->named.credential = hasher_end_number(&hasher);
-	envelope->named.guessed_tenant = tenant.guessed;
-	envelope->named.ignored_tenant = tenant.ignored;
-	envelope->named.tenant = tenant.plain;
 }
 
 /* For a call that may meet a key of version 1. False: out of memory. */
@@ -123,7 +119,7 @@ static bool read_former(struct mcp_envelope *envelope, struct header_request sub
 				  &exchange->mem, &headers) != 0)
 		return false;
 	envelope->named.user = principal_request_user(&former->settings, &former->head);
-	read_named(envelope, &subject, &former->head, &headers);
+	read_named(envelope, &subject, &headers);
 	return true;
 }
 

@@ -32,7 +32,6 @@ struct mcp_envelope {
 	bool is_signed;	      /* so it is valid for no other body */
 	struct list link;     /* in session->deletes */
 	struct {
-		uint64_t tenant, guessed_tenant, ignored_tenant;
 		int64_t credential, user;
 	} named; /* see request_input; the same whether or not the server is declared */
 };

@@ -248,7 +248,7 @@ static void add_guards(struct search *it, struct named_request subject)
 static void find_named(struct search *it, struct named_request subject)
 {
 	const struct request *request = it->request;
-	const struct str servers[] = {request->input.named.target.server,
+	const struct str servers[] = {request->input.named.server,
 				      request->input.named.former_server};
 	/* What preserve_host added in a run, and on a listener. */
 	const uint64_t hosts[] = {0, (uint64_t)hash_to_int(request->input.sender.host),

@@ -1,7 +1,6 @@
 /* Describes the server and the caller of a tool call, as version 1's business keys have them. */
 #include "mcp/write/stored_v1/identity.h"
 
-#include "gate/caller/tenant.h"
 #include "mcp/session/intercepted.h"
 #include "mcp/tools/tools.h"
 
@@ -22,7 +21,7 @@ static void identify_wrapped(struct mcp_call *call, struct request_input *input)
 	const struct attach_hello *hello = &call->session->hello;
 
 	if (hello->is_nameless)
-		input->named.target.server = digest_text(call, hello->command);
+		input->named.server = digest_text(call, hello->command);
 	else
 		input->named.former_server = digest_text(call, hello->command);
 	input->named.credential = hello->scope;
@@ -34,29 +33,15 @@ void mcp_identify_as_version_1(struct mcp_call *call)
 	struct request_input *input = &call->request->input;
 	const struct mcp_session *session = call->session;
 
-	input->named.is_attached = session->run || !session->is_pooled;
-	input->named.target.account = call->caller.account;
-	if (call->own) {
-		const struct tenant_digests tenant =
-			tenant_digests_of(mcp_settings(session), &call->own->head);
-
-		input->named.guessed_tenant = tenant.guessed;
-		input->named.ignored_tenant = tenant.ignored;
-		input->named.target.tenant =
-			input->named.is_attached ? tenant.plain : input->caller.evidence.tenant;
+	if (call->own)
 		return;
-	}
-	input->named.target.tool = call->tool;
 	if (call->envelope) {
-		input->named.target.server = digest_text(call, session->url);
+		input->named.server = digest_text(call, session->url);
 		if (call->envelope->first_url != session->url)
 			input->named.former_server = digest_text(call, call->envelope->first_url);
-		input->named.target.tenant = call->envelope->named.tenant;
-		input->named.guessed_tenant = call->envelope->named.guessed_tenant;
-		input->named.ignored_tenant = call->envelope->named.ignored_tenant;
 		input->named.credential = call->envelope->named.credential;
 		input->named.user = call->envelope->named.user;
-	} else if (input->named.is_attached) {
+	} else if (session->run || !session->is_pooled) {
 		identify_wrapped(call, input);
 	}
 }
