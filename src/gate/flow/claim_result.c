@@ -439,31 +439,6 @@ static enum step refused(struct request *request, enum outcome outcome, enum pro
 	return STEP_ANSWER;
 }
 
-/* An operation that was never sent, say for a bad credential, must not keep the business key. */
-static enum step business_key_taken(struct request *request)
-{
-	const struct store_operation *holder = &request->command.operation;
-	struct header_difference difference;
-
-	request->is_reuse = record_is_dormant(holder);
-	if (request->is_reuse)
-		return STEP_REPLACE;
-	blocked(request, OUTCOME_REFUSED, PROBLEM_BUSINESS_KEY_TAKEN);
-	if (!str_equal(holder->account, request->account))
-		return STEP_ANSWER;
-	if (holder->tenant && holder->tenant != request->input.caller.tenant)
-		return STEP_ANSWER; /* no setting lifts this */
-	request->result.problem.detail =
-		headers_differ(request, HEADERS_FOR_REUSE, &difference)
-			? header_check_explain(&difference,
-					       "That write has this business key and may have "
-					       "executed, so this one was not sent.",
-					       request->mem)
-			: "An anonymous request with other content has this business key. Only the "
-			  "same request receives its response. This request was not sent.";
-	return STEP_ANSWER;
-}
-
 static enum step locked(struct request *request)
 {
 	const struct store_operation *holder = &request->command.operation;
@@ -521,7 +496,7 @@ static enum step not_claimed(struct request *request)
 	case STORE_CREDENTIAL_CHANGED:
 		return blocked(request, OUTCOME_CONFLICT, PROBLEM_CREDENTIAL_CHANGED);
 	case STORE_FOREIGN:
-		return business_key_taken(request);
+		return blocked(request, OUTCOME_REFUSED, PROBLEM_BUSINESS_KEY_TAKEN);
 	case STORE_SERVER_UNCLEAR:
 		blocked(request, OUTCOME_REFUSED, PROBLEM_BUSINESS_KEY_TAKEN);
 		request->result.problem.detail = SERVER_UNCLEAR_DETAIL;
@@ -550,16 +525,22 @@ static enum step not_claimed(struct request *request)
 	}
 }
 
-/* A write that was never sent keeps no business key. */
+/* The claim met an operation that the caller's key may not read. Shows nothing of it. */
+static enum step refuse_other_task(struct request *request)
+{
+	request->command = (struct store_command){.kind = STORE_CLAIM, .result = STORE_FOREIGN};
+	request->result = (struct request_result){.outcome = OUTCOME_REFUSED};
+	return request_problem(request, PROBLEM_FORBIDDEN,
+			       "A write outside this API key's task has the same idempotency key, "
+			       "and may have executed. This request was not sent, and cannot get "
+			       "that result. Use a new key for a different write.");
+}
+
 static enum step met_other_task(struct request *request)
 {
 	switch (request->command.result) {
 	case STORE_EXISTS:
-		return request_refuse_other_task(request);
-	case STORE_REUSED:
-	case STORE_FOREIGN:
-		request->is_reuse = record_is_dormant(&request->command.operation);
-		return request->is_reuse ? STEP_REPLACE : request_refuse_other_task(request);
+		return refuse_other_task(request);
 	case STORE_LOCKED:
 		return blocked(request, OUTCOME_LOCKED, PROBLEM_LOCK_HELD);
 	default:

@@ -72,7 +72,7 @@ struct request {
 	bool is_dispatched; /* the dispatcher sends it, whenever it is queued */
 	bool is_claimed;    /* we hold it: it is ours to settle */
 	bool is_maker;	    /* we made it, and the dispatcher sends it */
-	bool is_reuse;	    /* it is another's, which has our business identity */
+	bool is_reuse;	    /* its business key met an operation with another token */
 	uint32_t epoch;
 	uint32_t attempt_number;      /* of ours, which its settlement ends; 0: none */
 	bool did_pick_up;	      /* the claim: an earlier request made it */
@@ -259,8 +259,5 @@ int claim_add_rules_of_credential(struct request *request, struct store_command 
  * upgrade. False if the legacy account is another one.
  */
 bool claim_adopt_legacy(struct request *request);
-
-/* The claim met an operation that the caller's key may not read. Shows nothing of it. */
-enum step request_refuse_other_task(struct request *request);
 
 #endif

@@ -292,24 +292,3 @@ bool claim_adopt_legacy(struct request *request)
 		request->rules = *request->command.claim.legacy_rules;
 	return true;
 }
-
-enum step request_refuse_other_task(struct request *request)
-{
-	const char *shared = "idempotency key", *advice = "Use a new key for a different write.";
-	enum problem problem = PROBLEM_FORBIDDEN;
-	struct str detail;
-
-	if (request->command.result != STORE_EXISTS) {
-		problem = PROBLEM_BUSINESS_KEY_TAKEN;
-		shared = "business key";
-		advice = "Ask an operator for its outcome.";
-	}
-	detail = arena_printf(request->mem,
-			      "A write outside this API key's task has the same %s, and may have "
-			      "executed. This request was not sent, and cannot get that result. %s",
-			      shared, advice);
-	request->command = (struct store_command){.kind = STORE_CLAIM, .result = STORE_FOREIGN};
-	request->result = (struct request_result){.outcome = OUTCOME_REFUSED};
-	request->is_reuse = false;
-	return request_problem(request, problem, detail.at);
-}
