@@ -111,14 +111,14 @@ test-browser: build-tests ## the console and HTML reports in Chromium; takes SAM
 	@tools/setup test
 	$(CHROMIUM) -m 'not slow' $(call sampled,--cases=1)
 
-# A sample has one of the most expensive parts: a store test with a large volume, or the upgrade
-# tests that compile release 0.3.0.
+# A sample has one of the most expensive parts: a store test with a large volume, or the slow
+# upgrade tests.
 EXPENSIVE = $(call one_in,4,index many_rules tokens upgrade)
 VOLUME = $(subst _, ,$(patsubst %,'store_%',$(filter-out upgrade,$(EXPENSIVE))))
 UPGRADE = $(filter upgrade,$(EXPENSIVE))
 SLOW = -n $(JOBS) -m 'slow and not long'
 test-slow: build-tests ## the fault, crash and status sweeps that make test leaves out; takes SAMPLE
-	@tools/setup test $(UPGRADE)
+	@tools/setup test
 	$(MESON_TEST) -C $(BUILD) --suite slow --logbase testlog-slow --no-suite volume
 	$(if $(VOLUME),$(MESON_TEST) -C $(BUILD) --suite volume --logbase testlog-volume \
 		$(call sampled,$(VOLUME)))
@@ -279,7 +279,6 @@ check-asan: build-sanitized ## unit and store tests under ASan and UBSan; takes 
 check-asan-blackbox: JOBS = 3
 check-asan-blackbox: override BUILD = build-asan
 check-asan-blackbox: build-sanitized ## black-box tests under ASan and UBSan; takes SAMPLE
-	@$(call sampled,,tools/setup upgrade)
 	$(SANITIZER_OPTIONS) $(BLACKBOX) $(call one_in,8,$(BLACKBOX_FILES)) \
 		$(call sampled,$(QUICK) --cases=1 --one-in=4,-n $(JOBS) --dist loadfile)
 
@@ -430,8 +429,7 @@ coverage-baseline: ## record the lines that tests reach, for make coverage; take
 
 coverage-parts: ## only measure; takes PARTS, and TESTS to select black-box folders or files
 	$(if $(filter-out $(COVERAGE_PARTS),$(PARTS)),$(error PARTS are $(COVERAGE_PARTS)))
-	@tools/setup build unit test $(if $(filter slow%,$(PARTS)),upgrade) \
-		$(if $(filter %-postgres cluster,$(PARTS)),postgres)
+	@tools/setup build unit test $(if $(filter %-postgres cluster,$(PARTS)),postgres)
 	$(if $(PARTS),tools/coverage build build-coverage)
 	@status=0; for part in $(PARTS); do tools/coverage run build-coverage $$part \
 		$(MAKE) --no-print-directory cover-$$part BUILD=build-coverage SAMPLE=0 || \
