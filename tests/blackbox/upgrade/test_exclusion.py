@@ -65,6 +65,8 @@ def test_commands_that_load_no_file_leave_the_store_to_the_old_release(tmp_path:
             assert site.run('backup', 'running', '--data', site.data).returncode == 0
             site.end()
             assert site.run('backup', 'stopped', '--data', site.data).returncode == 0
+            site.data.rename(tmp_path / 'lost')
+            assert site.run('restore', 'stopped', '--data', site.data).returncode == 0
         site.end()
         assert site.run('audit', 'rotate', *file).returncode == 0
         assert schema(site) == RELEASED_SCHEMA

@@ -112,7 +112,7 @@ def test_the_drills_give_the_same_verdicts(readme, project):
 
 
 @pytest.mark.long  # it builds the release
-@pytest.mark.parametrize('release', ['0.10.0'])
+@pytest.mark.parametrize('release', ['0.9.0'])  # the last README with numbered steps
 @pytest.mark.parametrize('gateway', ['local', 'central'])
 def test_a_readers_file_and_payments_outlive_the_upgrade(release_0_10_0, readme, sandbox, project, gateway):
     # Shows that this release, and then the converted file, pay only a new invoice. The old release made the API key.
@@ -142,7 +142,7 @@ def test_a_readers_file_and_payments_outlive_the_upgrade(release_0_10_0, readme,
 
 @pytest.mark.parametrize('release, is_upgraded', [
     *(pytest.param(each, False, marks=pytest.mark.slow) for each in SINCE_0_8_0),
-    pytest.param('0.10.0', True, marks=pytest.mark.long)])
+    pytest.param('0.9.0', True, marks=pytest.mark.long)])
 def test_the_starter_makes_one_ticket(readme, sandbox, project, is_upgraded, request):
     # Shows that "Protect your API" works, and that the starter file and ticket of the old release outlive the upgrade.
     listen, heading = f'127.0.0.1:{reserve()}', 'Protect your API'
