@@ -15,7 +15,7 @@ static unsigned success_flags(const struct store_operation *record, bool withdra
 {
 	unsigned twice = record->is_reported_twice ? RULE_REPORTED_TWICE : 0;
 
-	if (!record->is_reported) /* release 0.8.0 withdraws without clearing `twice` */
+	if (!record->is_reported) /* release 0.8.0 may have left `twice` set */
 		return withdraws ? 0 : RULE_REPORTED | twice;
 	if (withdraws)
 		return twice ? twice : RULE_REPORTED;

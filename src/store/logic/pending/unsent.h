@@ -9,8 +9,7 @@
  * The client of an acknowledged write may never retry. After a 401, such a write is suspended but
  * stays the dispatcher's, with its budget, until another write has taken its lock.
  *
- * Release 0.7.0 knows none of this, so nothing is given up while such a gateway runs. All functions
- * need a transaction, and return 0 or a failure unless they say otherwise.
+ * All functions need a transaction, and return 0 or a failure unless they say otherwise.
  */
 #ifndef STORE_LOGIC_UNSENT_H
 #define STORE_LOGIC_UNSENT_H
