@@ -38,4 +38,3 @@ sources += files(
   'graphql_response.c',
   'webhook.c')
 
-subdir('version_1')

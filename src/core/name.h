@@ -1,5 +1,5 @@
 /*
- * The name classifier: what the name of a tool, operation, header, parameter or field says. Pure.
+ * The name classifier: what the name of a header, parameter or field says. Pure.
  * Its words are in name_table.c, and tests/vectors/names.json has examples of every class.
  */
 #ifndef CORE_NAME_H
@@ -8,24 +8,7 @@
 #include "base/str.h"
 
 /*
- * Does a path segment, JSON-RPC method or other operation name say that it only reads? Its first
- * word (after any vendor's prefix) or its last word is get, list, describe or search, and no word
- * writes. Pass the name percent-decoded. A read is not recorded, so a doubtful name gives false.
- */
-bool name_is_read(struct str name);
-
-/* The same for a tool, where `job_status` and `todo_list` are reads too. */
-bool name_is_read_tool(struct str name);
-
-/* The same for an AWS operation or X-Amz-Target. `is_verb_first`: it is certainly one of AWS's. */
-bool name_is_read_aws(struct str target, bool is_verb_first);
-
-/* Could this word be a verb that writes, or make the next word an object? */
-bool word_may_act(struct str word);
-bool word_is_plural(struct str word);
-
-/*
- * The names below may be percent-encoded. Names of data, such as issue_key and pageToken, have
+ * The names may be percent-encoded. Names of data, such as issue_key and pageToken, have
  * none of these classes.
  */
 

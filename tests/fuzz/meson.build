@@ -72,7 +72,6 @@ fuzz_targets = [
   'store/backup_name',
   'store/index_run',
   'store/search_hints',
-  'version_1/named_read',
 ]
 
 replay_main = static_library('replay-main', 'replay_main.c',

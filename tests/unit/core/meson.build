@@ -11,8 +11,6 @@ foreach file : [
     'fingerprint/test_media_type.c',
     'fingerprint/test_multipart.c',
     'fingerprint/test_path.c',
-    'version_1/test_creation.c',
-    'version_1/test_named_read.c',
     'rules/test_alike.c',
     'rules/test_downstream_key.c',
     'rules/test_marker_filter.c',
@@ -74,10 +72,5 @@ test('core command vectors',
 
 test('core name',
   executable('test_core_name', 'test_name.c', dependencies: unit_dep),
-  args: files('../../vectors/names.json', '../../vectors/secret-names.json'),
-  suite: ['unit', 'pure'])
-
-test('core version 1 name',
-  executable('test_core_version_1_name', 'version_1/test_name.c', dependencies: unit_dep),
   args: files('../../vectors/names.json', '../../vectors/secret-names.json'),
   suite: ['unit', 'pure'])

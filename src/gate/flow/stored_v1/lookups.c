@@ -458,7 +458,7 @@ bool version_1_is_renewal(const struct request *request, const struct store_oper
 	       !may_name_other_user(request->former, write);
 }
 
-/* As in store/logic/version_1/named_keys.c, where same_user stands for accounts.from: project. */
+/* As version 1 decided, but same_user stands for accounts.from: project. */
 static enum sender_relation relate_attached(const struct request *request,
 					    const struct declared_lookup *lookup,
 					    bool has_same_headers)
