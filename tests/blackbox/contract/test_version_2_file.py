@@ -14,7 +14,7 @@ from harness.waiting import eventually
 BY = 'unique: {by: [invoice_id]}'
 # Top-level settings, the upstream's, the action's, and what `config check` says.
 ERRORS = [
-    ('version: 3', '', '', 'neither 1 nor 2'),
+    ('version: 3', '', '', 'version is not 2'),
     ('repeat_window: 1m', '', '', 'unique.for'),
     ('without_token: generate', '', '', 'without_token does not exist in version 2'),
     ('undeclared: protect', '', '', 'use keyed, which protects'),
@@ -112,7 +112,7 @@ def test_options_that_guess_are_errors(shell):
                            ('drill', '--once', 'POST /a'), ('mcp', '--guard', 'send', '--wrap'),
                            ('mcp', '--repeat-window', '1m', '--wrap')):
         ran = shell.run(name, *config, *options, '--', 'touch', 'started')
-        assert ran.returncode == 2 and re.search(options[0] + ' .*version 2.*(unique|undeclared)', ran.stderr), ran
+        assert ran.returncode == 2 and re.search(options[0] + ' was removed; .*(unique|undeclared)', ran.stderr), ran
     assert not (shell.home / 'started').exists()
 
 
@@ -121,7 +121,7 @@ def test_serve_rejects_them_for_its_own_file(shell, start_gate, upstream):
     gate = start_gate(config=settings(action=BY, url=upstream.url))
     for option in '--only', '--guard':
         ran = shell.under(('--data', gate.data, option, 'POST /a'), ['true'])
-        assert ran.returncode == 2 and 'version 2' in ran.stderr, ran
+        assert ran.returncode == 2 and f'{option} was removed' in ran.stderr, ran
 
 
 def test_run_under_the_file_of_serve_is_not_told_that_it_has_none(shell, start_gate, upstream):
