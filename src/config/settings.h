@@ -501,7 +501,7 @@ struct settings_report {
 	size_t count;
 	size_t left_out;			 /* errors beyond the maximum */
 	const struct settings_warning *warnings; /* borrowed; set it to have them printed too */
-	bool lacks_version; /* the file has no `version`, so nothing else was read */
+	bool lacks_version; /* the file has settings but no `version`, so none was read */
 	struct arena mem;   /* the strings */
 };
 

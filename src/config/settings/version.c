@@ -62,7 +62,7 @@ bool version_is_supported(const struct node *root, struct settings_report *repor
 
 	if (node && str_equal(node->text, STR("2")))
 		return true;
-	report->lacks_version = !node;
+	report->lacks_version = !node && root->first;
 	if (!root->first)
 		report_add(report, root->place,
 			   "`counterfoil config example --starter` prints one to start from",

@@ -187,12 +187,14 @@ def test_reports_have_the_advice_and_keep_markup_as_text(user):
     ('--config counterfoil.yaml --case timeuot -- true', 'unknown case "timeuot"'),
     ('--config counterfoil.yaml --timeout soon -- true', 'a duration'),
     ('--config counterfoil.yaml --target x -- true', 'cannot be used with a command'),
-    ('--strict -- true', 'no host is intercepted'),
+    ('--strict -- true', 'needs --config'),
+    ('--config hostless.yaml -- true', 'no host is intercepted'),
     ('--host 127.0.0.1', '--host needs a command'),
     ('-- scenario.yaml', 'scenario.yaml: cannot be read'),
 ])
 def test_invalid_options(user, arguments, message):
     """Without a host or file, -- still ends the options of a scenario's drill."""
     user.configure()
+    (user.home / 'hostless.yaml').write_text('version: 2\nmcp: {wait: 1s}\n')
     ran = user.run('drill', *arguments.split())
     assert ran.returncode == 2 and message in ran.stderr
