@@ -218,7 +218,6 @@ static int check_condition(struct reading *reading, const struct action_draft *d
 	else
 		check_matches(&asking);
 	put_condition(when, &naming.part, out);
-	out->holds_if_missing = true;
 	return 0;
 }
 

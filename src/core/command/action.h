@@ -88,7 +88,6 @@ enum tool_errors { TOOL_ERRORS_FINAL, TOOL_ERRORS_UNKNOWN };
 
 /* How an action's writes are identified. It is resolved when the file is loaded. */
 enum action_contract {
-	CONTRACT_VERSION_1,	  /* by the mode, the entrance and guesses */
 	CONTRACT_IDEMPOTENCY_KEY, /* by the client's key */
 	CONTRACT_BUSINESS_KEY,	  /* by `unique` */
 };

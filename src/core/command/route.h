@@ -33,7 +33,7 @@ struct route {
 	struct str *parameters; /* names, at most ROUTE_SEGMENTS_MAX */
 	size_t parameter_count;
 	bool has_slash;	    /* it ends in one, and so must the path */
-	bool ignores_slash; /* unless this is set, as in a version 2 file */
+	bool ignores_slash; /* unless this is set, as for a file's routes */
 
 	const struct route *bases; /* it also matches below each of these (base_paths) */
 	size_t base_count;

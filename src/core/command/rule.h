@@ -266,7 +266,6 @@ struct rule_approval_condition {
 	struct str currency;	 /* `over` counts in this one, and another is always over it */
 	struct str pattern_text; /* true where the text matches; as written; or empty */
 	struct matcher *pattern;
-	bool holds_if_missing; /* also true if the field is absent or null */
 };
 
 /* A person has to agree before it is sent. */

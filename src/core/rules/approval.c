@@ -128,7 +128,7 @@ static int holds_for(struct looking *looking, const struct rule_approval_conditi
 
 	if (r < 0)
 		return r;
-	*out_holds |= !is_there && condition->holds_if_missing;
+	*out_holds |= !is_there;
 	if (is_there && condition->over)
 		*out_holds = is_more(condition, value, looking->mem);
 	if (!is_there || !condition->pattern)

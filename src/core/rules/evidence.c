@@ -494,8 +494,7 @@ struct evidence evidence_of(const struct rule_inquiry *inquiry, const struct inq
 		is_poll || has_operation_value(&weighing) || has_known_reference(&weighing);
 	bool is_own = is_certain || has_client_key(&weighing);
 	/* A lookup is meant to find what was there before, and a natural write only a state. */
-	bool must_be_new = !is_certain && action->contract != CONTRACT_VERSION_1 &&
-			   inquiry == &action->probe && !action->is_natural;
+	bool must_be_new = !is_certain && inquiry == &action->probe && !action->is_natural;
 	bool is_target = !is_listed && is_addressed(&weighing);
 	bool is_create = !is_target && !changes_existing(action->method);
 	/* A command has searched by itself, and its response need not show the key. */
