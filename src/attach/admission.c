@@ -63,8 +63,7 @@ static bool can_record(const struct attach_listener *listener, const struct atta
 {
 	struct gate *gate = listener->gate;
 
-	if (gate->overrides.is_background && hello->protocol >= ATTACH_PROTOCOL_4 &&
-	    hello->network != attach_network()) {
+	if (gate->overrides.is_background && hello->network != attach_network()) {
 		attach_reply_set(
 			reply, ATTACH_FAILED,
 			"the data directory's gateway is in another network namespace, and would "
@@ -101,10 +100,11 @@ static bool admit(struct attach_listener *listener, struct attach_guest *guest,
 {
 	const char *why;
 
-	if (!guest->hello.protocol) {
+	if (guest->hello.protocol != ATTACH_PROTOCOL) {
 		attach_reply_set(reply, ATTACH_MISCONFIGURED,
-				 "the running gateway is too new for this release of counterfoil; "
-				 "use another --data directory");
+				 "the running gateway is of release %s, and cannot serve this older "
+				 "program; upgrade it, and for an MCP host run `counterfoil mcp "
+				 "install`", listener->version);
 		return false;
 	}
 	if ((guest->hello.purpose == ATTACH_RUN || attach_is_session(&guest->hello)) &&

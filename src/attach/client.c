@@ -2,18 +2,18 @@
  * Connects to a data directory's gateway, and starts one in the background if none runs.
  *
  * Commands take turns at starting it by locking ATTACH_FILE. That file also records the
- * configuration, so that commands without one restart the gateway with the same settings: the
- * file's path, the --upstream and the directory's path, each followed by a NUL.
+ * configuration, so that commands without one restart the gateway with the same settings (see
+ * remembered.h).
  */
 #include "attach/client.h"
 
-#include "attach/release_1.h"
 #include "attach/remembered.h"
 #include "attach/start_wait.h"
 #include "attach/upgrade.h"
 #include "base/env.h"
 #include "base/exec.h"
 #include "base/file_owner.h"
+#include "json/json.h"
 #include "store/directory.h"
 #include "store/owner.h"
 
@@ -34,6 +34,7 @@
 #define SELF	 "/proc/self/exe"
 
 enum { RETRY_US = 20000, STARTS_MAX = 3, LOG_ROTATE_BYTES = 8 * 1024 * 1024 };
+enum { ADDRESSES_FILE_MAX = 16 * 1024, ADDRESSES_MEMORY = 1024 * 1024 };
 
 static enum attach_status failed(struct attach_client *attach, const char *why)
 {
@@ -51,11 +52,32 @@ bool attach_is_store_locked(int directory)
 	return is_locked;
 }
 
+bool attach_is_background(int directory)
+{
+	int fd = openat(directory, "gate.json", O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	char text[ADDRESSES_FILE_MAX];
+	ssize_t len = fd < 0 ? 0 : read(fd, text, sizeof(text));
+	struct json_value *json, *listen = NULL;
+	struct json_error unused;
+	bool is_background;
+	struct arena mem;
+
+	if (fd >= 0)
+		close(fd);
+	arena_init(&mem, ADDRESSES_MEMORY);
+	if (len > 0 &&
+	    json_read(str_of(text, (size_t)len), &json_limits_default, &mem, &json, &unused) == 0)
+		listen = json_member(json, STR("listen"));
+	is_background = listen && listen->type == JSON_STRING && !listen->string.len;
+	arena_fini(&mem);
+	return is_background;
+}
+
 bool attach_has_serve(const char *data)
 {
 	int directory = open(data, O_PATH | O_DIRECTORY | O_CLOEXEC);
 	bool has_serve = directory >= 0 && attach_is_store_locked(directory) &&
-			 !release_1_is_background(directory);
+			 !attach_is_background(directory);
 
 	if (directory >= 0)
 		close(directory);
@@ -107,7 +129,6 @@ static void exec_gateway(const char *data, const struct attach_hello *with, int 
 	sigemptyset(&none);
 	sigprocmask(SIG_SETMASK, &none, NULL);
 	unsetenv("COUNTERFOIL_KEY");
-	unsetenv(TASK_SECRET_VARIABLE);
 	if (config[0]) {
 		*option++ = "--config";
 		*option++ = config;
@@ -125,19 +146,11 @@ static bool sends_writes(const struct attach_hello *hello)
 	return attach_is_session(hello) || hello->purpose == ATTACH_RUN;
 }
 
-/* Completes the hello with the directory's last settings. */
+/* An operator's command gets the directory's last settings. */
 static enum attach_status choose_settings(struct attach_client *attach, struct attach_hello *with)
 {
-	const struct attach_hello *hello = &attach->hello;
-
-	if (sends_writes(hello))
-		attach_default_config(attach->data, with);
-	else
+	if (!sends_writes(with))
 		attach_background_config(attach->data, with);
-	if (hello->config[0] && !hello->is_remembered)
-		*with = *hello;
-	else if (hello->upstream[0])
-		memcpy(with->upstream, hello->upstream, sizeof(with->upstream));
 	if (with->config[0] && access(with->config, R_OK) != 0)
 		return attach_reply_set(
 			&attach->reply, ATTACH_FAILED,
@@ -145,15 +158,6 @@ static enum attach_status choose_settings(struct attach_client *attach, struct a
 			"or delete %s/" ATTACH_FILE " to use the defaults",
 			with->config, strerror(errno), attach->data);
 	return ATTACH_OK;
-}
-
-/* Another project may have given its file since this run began, and needs its own environment. */
-static void keep_own_file(const struct attach_hello *hello, struct attach_hello *with)
-{
-	if (hello->purpose != ATTACH_RUN || strcmp(hello->config, with->config) == 0)
-		return;
-	memcpy(with->config, hello->config, sizeof(with->config));
-	with->upstream[0] = '\0';
 }
 
 static bool await_report(int report, struct start_wait *wait)
@@ -171,7 +175,7 @@ static enum attach_status start_gateway(struct attach_client *attach, int direct
 					struct start_wait *wait, bool is_last_try)
 {
 	struct attach_hello with = attach->hello;
-	bool is_named = sends_writes(&with) && with.config[0] && !with.is_remembered;
+	const struct attach_hello *named = sends_writes(&with) && with.config[0] ? &with : NULL;
 	char why[512] = "", data[PATH_MAX];
 	int report[2];
 	pid_t pid;
@@ -180,10 +184,9 @@ static enum attach_status start_gateway(struct attach_client *attach, int direct
 		return failed(attach, "none is running, and another user owns the directory");
 	if (choose_settings(attach, &with) != ATTACH_OK)
 		return attach->reply.status;
-	if (!realpath(attach->data, data) || !attach_remember(turn, data, &with, is_named) ||
+	if (!realpath(attach->data, data) || !attach_remember(turn, data, named) ||
 	    pipe2(report, O_CLOEXEC) != 0)
 		return failed(attach, strerror(errno));
-	keep_own_file(&attach->hello, &with);
 	pid = fork();
 	if (pid == 0) {
 		dup2(report[1], STDOUT_FILENO);

@@ -4,6 +4,7 @@
 #include "config/settings/values.h"
 
 #include <poll.h>
+#include <sodium.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,6 +17,22 @@
 #define TERMINATE(text) ((text)[sizeof(text) - 1] = '\0')
 
 enum { URL_MEMORY = 128 * 1024 };
+
+/* ATTACH_RETIRE as it is sent. Releases 0.4.0 to 0.10.0 read this as a hello, on LP64. */
+struct retire_request {
+	char version[ATTACH_VERSION_SIZE];
+	int purpose; /* RETIRE_PURPOSE */
+	char unused[41316];
+	int64_t protocol; /* not 0 */
+	char unused_too[45400];
+	int64_t is_stop;
+};
+enum { RETIRE_PURPOSE = 5 };
+
+_Static_assert(offsetof(struct retire_request, is_stop) == 86792 &&
+		       offsetof(struct attach_hello, protocol) == 64 &&
+		       offsetof(struct attach_reply, version) == 1032,
+	       "other releases rely on these offsets");
 
 enum attach_status attach_reply_set(struct attach_reply *reply, enum attach_status status,
 				    const char *format, ...)
@@ -95,32 +112,43 @@ size_t attach_message_receive(int fd, void *out, size_t size, int *out_files, si
 	return (size_t)len;
 }
 
-/* In the gateway's protocol, or in this program's if that is older. */
-static bool hello_send(int fd, const struct attach_hello *hello, int protocol, const int *pipes)
+static bool retire_send(int fd, bool is_stop)
+{
+	const struct retire_request request = {
+		.purpose = RETIRE_PURPOSE, .protocol = ATTACH_PROTOCOL, .is_stop = is_stop};
+
+	return attach_message_send(fd, &request, sizeof(request), NULL, 0);
+}
+
+static bool hello_send(int fd, const struct attach_hello *hello, const int *pipes)
 {
 	struct attach_hello sent = *hello;
-	size_t size = sizeof(sent);
 
+	if (hello->purpose == ATTACH_RETIRE)
+		return retire_send(fd, hello->is_stop);
 	sent.protocol = ATTACH_PROTOCOL;
 	sent.network = attach_network();
-	if (protocol == ATTACH_PROTOCOL_1) {
-		snprintf(sent.version, sizeof(sent.version), ATTACH_RELEASE_1);
-		size = ATTACH_HELLO_SIZE_1;
-	}
-	return attach_message_send(fd, &sent, size, pipes, pipes ? ATTACH_PIPES : 0);
+	return attach_message_send(fd, &sent, sizeof(sent), pipes, pipes ? ATTACH_PIPES : 0);
 }
 
 bool attach_hello_receive(int fd, struct attach_hello *out, int out_pipes[ATTACH_PIPES])
 {
-	size_t len = attach_message_receive(fd, out, sizeof(*out), out_pipes, ATTACH_PIPES);
+	union {
+		struct attach_hello hello;
+		struct retire_request retire;
+	} message;
+	size_t len = attach_message_receive(fd, &message, sizeof(message), out_pipes, ATTACH_PIPES);
 
+	if (message.retire.purpose == RETIRE_PURPOSE)
+		*out = (struct attach_hello){.protocol = ATTACH_PROTOCOL,
+					     .purpose = ATTACH_RETIRE,
+					     .is_stop = message.retire.is_stop != 0};
+	else if (message.hello.protocol == ATTACH_PROTOCOL)
+		*out = message.hello;
+	else
+		memset(out, 0, sizeof(*out));
+	sodium_memzero(&message, sizeof(message));
 	TERMINATE(out->version);
-	if (len == ATTACH_HELLO_SIZE_1 && strcmp(out->version, ATTACH_RELEASE_1) == 0)
-		out->protocol = ATTACH_PROTOCOL_1;
-	if (out->protocol < ATTACH_PROTOCOL_3) {
-		out->task.is_exact = false;
-		out->task.key = (struct hash){0};
-	}
 	TERMINATE(out->config);
 	TERMINATE(out->previous_file);
 	TERMINATE(out->upstream);
@@ -133,25 +161,8 @@ bool attach_hello_receive(int fd, struct attach_hello *out, int out_pipes[ATTACH
 		out->sources.count = 0;
 	for (size_t i = 0; i < out->sources.count; i++)
 		TERMINATE(out->sources.items[i].name);
-	memset(out->read_patterns + MCP_PATTERNS_SIZE - 2, 0, 2);
-	memset(out->repeatable_patterns + MCP_PATTERNS_SIZE - 2, 0, 2);
-	memset(out->idempotent_patterns + MCP_PATTERNS_SIZE - 2, 0, 2);
-	memset(out->guard_patterns + MCP_PATTERNS_SIZE - 2, 0, 2);
 	memset(out->approve_patterns + MCP_PATTERNS_SIZE - 2, 0, 2);
-	memset(out->only_patterns + MCP_PATTERNS_SIZE - 2, 0, 2);
 	return len > 0;
-}
-
-struct task_run attach_task_run(const struct attach_hello *hello, struct str account)
-{
-	struct task_run run;
-
-	if (!hello->task.id[0] || hello->task.is_label)
-		return (struct task_run){0};
-	run = task_run_of(TASK_OF_RUN, hello->key[0] ? account : STR(""), str_from(hello->task.id),
-			  str_from(hello->task.run));
-	run.is_exact = hello->task.is_exact;
-	return run;
 }
 
 bool attach_reply_receive(int fd, int timeout_ms, struct attach_reply *out)
@@ -159,24 +170,22 @@ bool attach_reply_receive(int fd, int timeout_ms, struct attach_reply *out)
 	int unused;
 
 	if (!attach_await(fd, timeout_ms) ||
-	    attach_message_receive(fd, out, sizeof(*out), &unused, 0) < ATTACH_REPLY_SIZE_1)
+	    !attach_message_receive(fd, out, sizeof(*out), &unused, 0))
 		return false;
 	TERMINATE(out->text);
 	TERMINATE(out->warnings);
 	TERMINATE(out->version);
-	if (!out->protocol)
-		out->protocol = ATTACH_PROTOCOL_1;
 	return true;
 }
 
-int attach_call(const struct sockaddr_un *address, const struct attach_hello *hello, int protocol,
+int attach_call(const struct sockaddr_un *address, const struct attach_hello *hello,
 		const int *pipes, struct attach_reply *out)
 {
 	int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 
 	if (fd < 0 ||
 	    (connect(fd, (const struct sockaddr *)address, sizeof(*address)) == 0 &&
-	     hello_send(fd, hello, protocol, pipes) && attach_reply_receive(fd, ATTACH_MS, out)))
+	     hello_send(fd, hello, pipes) && attach_reply_receive(fd, ATTACH_MS, out)))
 		return fd;
 	close(fd);
 	return -1;

@@ -2,14 +2,10 @@
  * The control socket in a data directory. A command sends one hello and gets one reply. If the
  * gateway closes the connection instead, it is busy or stopping, and the command tries again.
  *
- * Programs and gateways of different releases meet here, so the messages, and the memory file of a
- * run, only ever grow. To extend one:
- *
- *   1. Append the field. One that the peer does not know reads as zero.
- *   2. Raise ATTACH_PROTOCOL, unless that has been done since the last release.
- *   3. If a gateway must not ignore the field, have the command call attach_require().
- *
- * A gateway serves every older protocol; hello.protocol tells it which one a command speaks.
+ * A gateway serves only commands of its own ATTACH_PROTOCOL. Raise that once in each release that
+ * changes a message or the memory file of a run. Three things never change, so that any two
+ * releases from 0.4.0 on can recognise and stop each other: the start of the hello, the start of
+ * the reply, and the request to retire (see control.c).
  */
 #ifndef ATTACH_CONTROL_H
 #define ATTACH_CONTROL_H
@@ -29,25 +25,7 @@
 /* Commands create this file. A gateway has no socket until it exists. */
 #define ATTACH_FILE	   "attach"
 
-/* Protocol 1 is release 0.3.0, which takes only messages of its own size with that version. */
-enum {
-	ATTACH_PROTOCOL_1 = 1,
-	ATTACH_PROTOCOL_2,
-	ATTACH_PROTOCOL_3,
-	ATTACH_PROTOCOL_4,
-	ATTACH_PROTOCOL_5,
-	ATTACH_PROTOCOL_6,
-	ATTACH_PROTOCOL_7,
-	ATTACH_PROTOCOL_8,
-	ATTACH_PROTOCOL = ATTACH_PROTOCOL_8
-};
-#define ATTACH_RELEASE_1 "0.3.0"
-
-/* Fails to compile if a field was inserted, and not appended. The sizes are those of LP64. */
-#define ATTACH_ASSERT_SIZE_1(size, released)                                                       \
-	_Static_assert(sizeof(long) != 8 || (size) == (released),                                  \
-		       "append new fields at the end; see attach/control.h")
-
+enum { ATTACH_PROTOCOL = 9 };
 enum { ATTACH_MS = 40000, ATTACH_VERSION_SIZE = 64 };
 enum { MCP_NAME_MAX = 64, MCP_PATTERNS_SIZE = 8192, ATTACH_ENVIRONMENT_SIZE = 32768 };
 
@@ -57,7 +35,7 @@ enum attach_purpose {
 	ATTACH_WRAP,
 	ATTACH_TOOLS,
 	ATTACH_RUN,
-	ATTACH_RETIRE, /* protocol 2: stop if nothing uses you; ATTACH_FAILED otherwise */
+	ATTACH_RETIRE, /* stop if nothing uses you; ATTACH_FAILED otherwise */
 };
 
 /* A wrapper with named writes may get one more message, with lines for its stderr. */
@@ -66,79 +44,53 @@ enum { MCP_NOTICE_SIZE = 2 * MCP_PATTERNS_SIZE };
 /* The pipes that come with a session. ATTACH_TOOLS leaves those of the server unused. */
 enum { MCP_FROM_CLIENT, MCP_TO_CLIENT, MCP_FROM_SERVER, MCP_TO_SERVER, ATTACH_PIPES };
 
-#define TASK_SECRET_VARIABLE "COUNTERFOIL_TASK_SECRET"
 enum { RUN_ID_SIZE = 32 };
 
 struct attach_task {
 	char id[TASK_ID_MAX + 1]; /* or empty */
 	char run[RUN_ID_SIZE];	  /* the one that was given --task */
-	bool is_label;	 /* inherited from a run with --observe, so it holds and replays nothing */
-	bool is_exact;	 /* protocol 3; padding in protocol 2 */
-	struct hash key; /* protocol 3: from TASK_SECRET_VARIABLE, or zero. Never print it */
 };
 
-/* What version 2 knows of a local MCP server besides its name. Digests; 0: it has none. */
+/* What identifies a local MCP server besides its name. Digests; 0: it has none. */
 struct attach_server {
 	uint64_t secrets, destination;
 };
 
 struct attach_hello {
 	char version[ATTACH_VERSION_SIZE]; /* the release */
-	enum attach_purpose purpose;
-	int64_t repeat_window_ms; /* -1: as configured */
-	char config[PATH_MAX];	  /* canonical path; or empty */
-	char upstream[PATH_MAX];  /* --upstream; or empty */
-	char key[256];		  /* API key; or empty */
-	char name[MCP_NAME_MAX + 1];
-	int64_t scope, directory; /* digests; see mcp/process/scope.h */
-	/* Each holds NUL-terminated strings, then an empty one. */
-	char read_patterns[MCP_PATTERNS_SIZE];
-	char repeatable_patterns[MCP_PATTERNS_SIZE], guard_patterns[MCP_PATTERNS_SIZE];
-	char approve_patterns[MCP_PATTERNS_SIZE];
+	int protocol; /* filled in transit. Before protocol 9, a purpose below 6 was here */
 
-	/* Protocol 2 */
-	int64_t protocol;   /* filled in transit; 0: a release before 0.3.0 */
-	bool is_remembered; /* `config` is the directory's last file, not an option */
-	uint32_t environment_len;
-	char environment[ATTACH_ENVIRONMENT_SIZE]; /* NAME=value, each with a NUL: never print it */
-	int64_t server;				   /* digest; see mcp/process/scope.h */
+	enum attach_purpose purpose;
+	bool is_stop;	  /* ATTACH_RETIRE: approvals and the console do not count as use */
+	uint64_t network; /* filled in transit; see attach_network() */
+	char key[256];	  /* API key; or empty */
 	struct attach_task task;
 
-	/* Protocol 3 */
+	/* The settings */
+	char config[PATH_MAX];	      /* canonical path; or empty */
+	char upstream[PATH_MAX];      /* --upstream; or empty */
 	char previous_file[PATH_MAX]; /* the directory's last file, unless it is `config` */
-	char idempotent_patterns[MCP_PATTERNS_SIZE];
-	int64_t is_stop; /* ATTACH_RETIRE: nonzero if approvals and the console are not use */
+	uint32_t environment_len;
+	char environment[ATTACH_ENVIRONMENT_SIZE]; /* NAME=value, each with a NUL: never print it */
 
-	/* Protocol 4 */
-	char only_patterns[MCP_PATTERNS_SIZE]; /* see named_list_add() */
-	int64_t command,
-		destination; /* digests of a server's command and variables, without secrets */
-	int64_t is_nameless; /* `name` is a digest of the whole command */
-	uint64_t network;    /* filled in transit; see attach_network() */
-
-	/* Protocol 5 */
-	struct attach_server identity;
-	char enclosing_run[RUN_ID_SIZE]; /* of a wrapper, also without a task; or empty */
-
-	/* Protocol 6 */
-	struct attach_sources sources;
-	char own_run[RUN_ID_SIZE]; /* of a wrapper that intercepts its server; or empty */
-
-	/* Protocol 7 */
-	int64_t is_installed;	       /* by `mcp install`, so a host may start it in any project */
+	/* A wrapper */
+	char name[MCP_NAME_MAX + 1];
+	bool is_nameless;  /* `name` is a digest of the whole command */
+	bool is_installed; /* by `mcp install`, so a host may start it in any project */
+	int64_t scope, directory, server; /* digests; see mcp/process/scope.h */
+	int64_t command, destination; /* digests of the command and variables, without secrets */
 	char directory_path[PATH_MAX]; /* the project that `directory` stands for */
+	struct attach_server identity;
+	struct attach_sources sources;
+	char approve_patterns[MCP_PATTERNS_SIZE]; /* NUL-terminated strings, then an empty one */
+	char enclosing_run[RUN_ID_SIZE];	  /* also without a task; or empty */
+	char own_run[RUN_ID_SIZE];		  /* if it intercepts its server; or empty */
 };
-
-#define ATTACH_HELLO_SIZE_1 offsetof(struct attach_hello, protocol)
-ATTACH_ASSERT_SIZE_1(ATTACH_HELLO_SIZE_1, 41384);
 
 static inline bool attach_is_session(const struct attach_hello *hello)
 {
 	return hello->purpose == ATTACH_WRAP || hello->purpose == ATTACH_TOOLS;
 }
-
-/* `account` is that of the hello's API key. All zero without a task. */
-struct task_run attach_task_run(const struct attach_hello *hello, struct str account);
 
 enum attach_status {
 	ATTACH_OK,
@@ -150,19 +102,16 @@ struct attach_reply {
 	enum attach_status status;
 	char text[1024]; /* the error, the console link, or a notice for a run */
 
-	/* Protocol 2, in the reply to a hello */
-	int protocol; /* the gateway's */
+	/* In the reply to a hello */
+	int protocol; /* the gateway's; 0: release 0.3.0 or earlier */
 	char version[ATTACH_VERSION_SIZE];
-	bool needs_restart; /* a gateway that this command started would accept the hello */
 
-	/* Protocol 4 */
+	/* Only if the protocol is this program's */
+	bool needs_restart; /* a gateway that this command started would accept the hello */
 	char warnings[4096];			     /* lines to show before the command starts */
 	bool has_sessions, is_writing, is_recording; /* the gateway, for any of its commands */
 	bool has_queued, has_unknown;		     /* operations in its store */
 };
-
-#define ATTACH_REPLY_SIZE_1 offsetof(struct attach_reply, protocol)
-ATTACH_ASSERT_SIZE_1(ATTACH_REPLY_SIZE_1, 1028);
 
 /* Fills the reply and returns `status`. */
 enum attach_status attach_reply_set(struct attach_reply *reply, enum attach_status status,
@@ -183,12 +132,12 @@ bool attach_message_send(int fd, const void *bytes, size_t size, const int *file
 size_t attach_message_receive(int fd, void *out, size_t size, int *out_files, size_t count);
 
 /*
- * Sends the hello to a gateway that speaks `protocol`, and waits for the reply. `pipes` may be
- * NULL. Returns the connection, which the caller closes, or -1 if there is no reply.
+ * Sends the hello, and waits for the reply. `pipes` may be NULL. Returns the connection, which the
+ * caller closes, or -1 if there is no reply.
  */
-int attach_call(const struct sockaddr_un *address, const struct attach_hello *hello, int protocol,
+int attach_call(const struct sockaddr_un *address, const struct attach_hello *hello,
 		const int *pipes, struct attach_reply *out);
-/* Missing pipes are -1. */
+/* Missing pipes are -1. The hello of another protocol reads as all zero. */
 bool attach_hello_receive(int fd, struct attach_hello *out, int out_pipes[ATTACH_PIPES]);
 /* Waits for it. False: there is none. */
 bool attach_reply_receive(int fd, int timeout_ms, struct attach_reply *out);

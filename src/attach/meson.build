@@ -4,7 +4,6 @@ sources += files(
   'control.c',
   'listener.c',
   'record.c',
-  'release_1.c',
   'remembered.c',
   'settings.c',
   'start_wait.c',

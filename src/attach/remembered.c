@@ -1,9 +1,9 @@
 /*
  * The settings that a data directory remembers, in ATTACH_FILE (see remembered.h).
  *
- * The record is a series of NUL-terminated fields. Earlier releases read only the first three, so
- * they never see a version 2 file. It is written at once and never truncated, so that a reader gets
- * a whole record, possibly followed by the remains of a longer one.
+ * The record is a series of NUL-terminated fields. Releases up to 0.10.0 put a file without
+ * `version: 2` in the first two. It is written at once and never truncated, so that a reader gets a
+ * whole record, possibly followed by the remains of a longer one.
  */
 #include "attach/remembered.h"
 
@@ -16,9 +16,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define VERSION_2_MARK "version: 2"
+#define MARK_TEXT "version: 2"
 
-enum { CONFIG, UPSTREAM, DIRECTORY, MARK, CONFIG_2, UPSTREAM_2, FIELD_COUNT };
+enum { OLD_CONFIG, OLD_UPSTREAM, DIRECTORY, MARK, CONFIG, UPSTREAM, FIELD_COUNT };
 
 struct remembered {
 	char text[FIELD_COUNT * (PATH_MAX + 1)];
@@ -41,64 +41,58 @@ static void read_record(const char *data, struct remembered *out)
 	}
 	for (size_t i = 0; i < FIELD_COUNT; i++)
 		fields[i] = i ? fields[i - 1] + strlen(fields[i - 1]) + 1 : out->text;
-	if (strcmp(fields[MARK], VERSION_2_MARK) != 0)
-		fields[CONFIG_2] = fields[UPSTREAM_2] = "";
-	if (!fields[CONFIG][0] || !file_is_version_2(fields[CONFIG], NULL))
+	if (strcmp(fields[MARK], MARK_TEXT) != 0)
+		fields[CONFIG] = fields[UPSTREAM] = "";
+	if (!fields[OLD_CONFIG][0] || !file_is_version_2(fields[OLD_CONFIG], NULL))
 		return;
 	/* The file was upgraded in place. */
-	if (!fields[CONFIG_2][0]) {
-		fields[CONFIG_2] = fields[CONFIG];
-		fields[UPSTREAM_2] = fields[UPSTREAM];
+	if (!fields[CONFIG][0]) {
+		fields[CONFIG] = fields[OLD_CONFIG];
+		fields[UPSTREAM] = fields[OLD_UPSTREAM];
 	}
-	fields[CONFIG] = "";
-}
-
-static bool recall(const char *data, bool accepts_version_2, struct attach_hello *out)
-{
-	struct remembered record;
-	char path[PATH_MAX];
-	bool is_2;
-
-	read_record(data, &record);
-	is_2 = accepts_version_2 && record.fields[CONFIG_2][0];
-	snprintf(out->config, PATH_MAX, "%.*s", PATH_MAX - 1,
-		 record.fields[is_2 ? CONFIG_2 : CONFIG]);
-	snprintf(out->upstream, PATH_MAX, "%.*s", PATH_MAX - 1,
-		 record.fields[is_2 ? UPSTREAM_2 : UPSTREAM]);
-	return realpath(data, path) && strcmp(path, record.fields[DIRECTORY]) == 0;
+	fields[OLD_CONFIG] = "";
 }
 
 bool attach_background_config(const char *data, struct attach_hello *out)
 {
-	return recall(data, true, out);
+	struct remembered record;
+	const char **fields = record.fields;
+	char path[PATH_MAX];
+
+	read_record(data, &record);
+	snprintf(out->config, PATH_MAX, "%.*s", PATH_MAX - 1,
+		 fields[fields[CONFIG][0] ? CONFIG : OLD_CONFIG]);
+	snprintf(out->upstream, PATH_MAX, "%.*s", PATH_MAX - 1,
+		 fields[fields[CONFIG][0] ? UPSTREAM : OLD_UPSTREAM]);
+	return realpath(data, path) && strcmp(path, fields[DIRECTORY]) == 0;
 }
 
-bool attach_default_config(const char *data, struct attach_hello *out)
+bool attach_remembers_old_file(const char *data, char out[PATH_MAX])
 {
-	return recall(data, false, out);
+	struct remembered record;
+
+	read_record(data, &record);
+	snprintf(out, PATH_MAX, "%.*s", PATH_MAX - 1, record.fields[OLD_CONFIG]);
+	return out[0];
 }
 
-bool attach_remember(int fd, const char *data, const struct attach_hello *with, bool is_named)
+bool attach_remember(int fd, const char *data, const struct attach_hello *named)
 {
 	struct remembered record;
 	const char **fields = record.fields;
-	bool is_2, is_written;
+	bool is_written;
 	struct buf text;
 
 	read_record(data, &record);
-	is_2 = with->config[0] && ((!is_named && strcmp(with->config, fields[CONFIG_2]) == 0) ||
-				   file_is_version_2(with->config, NULL));
-	if (is_named)
-		fields[CONFIG_2] = fields[UPSTREAM_2] = "";
-	fields[is_2 ? CONFIG_2 : CONFIG] = with->config;
-	fields[is_2 ? UPSTREAM_2 : UPSTREAM] = with->upstream;
+	if (named) {
+		fields[CONFIG] = named->config;
+		fields[UPSTREAM] = named->upstream;
+	}
 	fields[DIRECTORY] = data;
-	if (fields[CONFIG_2][0])
-		fields[MARK] = VERSION_2_MARK;
+	fields[MARK] = MARK_TEXT;
 
 	buf_init(&text, sizeof(record.text));
-	for (size_t i = 0; i < (strcmp(fields[MARK], VERSION_2_MARK) == 0 ? FIELD_COUNT : MARK);
-	     i++)
+	for (size_t i = 0; i < FIELD_COUNT; i++)
 		buf_append(&text, fields[i], strlen(fields[i]) + 1);
 	is_written = !text.is_spoiled && pwrite(fd, text.at, text.len, 0) == (ssize_t)text.len;
 	buf_fini(&text);

@@ -1,20 +1,19 @@
 /*
- * A data directory remembers its last configuration file. A version 2 file is remembered apart:
- * operators' commands restart the gateway with it, but it applies to no run or MCP server that does
- * not name it.
+ * A data directory remembers its last configuration file. Operators' commands restart the gateway
+ * with it, but it applies to no run or MCP server that does not name it.
  */
 #ifndef ATTACH_REMEMBERED_H
 #define ATTACH_REMEMBERED_H
 
 #include "attach/control.h"
 
-/* Like attach_background_config(), but for a command without --config: only version 1 counts. */
-bool attach_default_config(const char *data, struct attach_hello *out);
+/* Whether the directory remembers a file that still needs `config upgrade`; then `out` names it. */
+bool attach_remembers_old_file(const char *data, char out[PATH_MAX]);
 
 /*
- * Writes the config and upstream of `with` to ATTACH_FILE, which is open as `fd`. `data` is the
- * directory's real path. `is_named`: they come from --config. False: see errno.
+ * Writes ATTACH_FILE, which is open as `fd`. `data` is the directory's real path. The config and
+ * upstream are those of `named`, and stay as they are if that is NULL. False: see errno.
  */
-bool attach_remember(int fd, const char *data, const struct attach_hello *with, bool is_named);
+bool attach_remember(int fd, const char *data, const struct attach_hello *named);
 
 #endif

@@ -34,11 +34,6 @@ static bool has_upstream(const struct settings *settings, const char *text)
 	       attach_is_same_url(str_from(text), settings->upstreams[0].url.text);
 }
 
-static bool names_file(const struct attach_hello *hello)
-{
-	return hello->config[0] && !hello->is_remembered;
-}
-
 /* Approved calls are sent only to servers in the settings. */
 static struct str server_to_add(const struct attach_hello *hello)
 {
@@ -50,9 +45,9 @@ static const char *prepare_serve(struct gate *gate, const struct attach_hello *h
 {
 	struct str server = server_to_add(hello);
 	bool wants_reload =
-		names_file(hello) || (hello->purpose == ATTACH_RUN && gate->config_file);
+		hello->config[0] || (hello->purpose == ATTACH_RUN && gate->config_file);
 
-	if (names_file(hello) && !runs_with(gate, hello->config))
+	if (hello->config[0] && !runs_with(gate, hello->config))
 		return "was not started with this configuration file; omit --config to use its own";
 	if (attach_is_session(hello) && !gate->config_file)
 		return "has no file that could declare the server's writes; restart it with "
@@ -136,31 +131,16 @@ static bool open_in_serve(struct attach_listener *listener, struct attach_guest 
 		return false;
 	}
 	source->file = listener->gate->config_file;
-	source->is_remembered = false;
-	if (names_file(&guest->hello))
+	if (guest->hello.config[0])
 		return open_project(listener, guest, source, reply);
 	source->environment = str_of(NULL, 0);
 	return !source->extension || open_project(listener, guest, source, reply);
-}
-
-/* Release 0.3.0 sends no environment, and leaves the remembered file to the gateway. */
-static void take_for_release_1(const struct attach_listener *listener,
-			       struct project_source *source, struct attach_hello *last)
-{
-	if (!source->file) {
-		attach_default_config(listener->hub.data, last);
-		source->is_remembered = last->config[0];
-		source->file = source->is_remembered ? last->config : NULL;
-	}
-	if (source->file && runs_with(listener->gate, source->file))
-		source->environment = str_of(NULL, 0);
 }
 
 bool attach_settings_open(struct attach_listener *listener, struct attach_guest *guest,
 			  struct project_extension *extension, struct attach_reply *reply)
 {
 	const struct attach_hello *hello = &guest->hello;
-	struct attach_hello last = {0};
 	struct project_source source = {
 		.file = hello->config[0] ? hello->config : NULL,
 		.upstream = hello->upstream[0] ? hello->upstream : NULL,
@@ -169,23 +149,16 @@ bool attach_settings_open(struct attach_listener *listener, struct attach_guest 
 		.server = server_to_add(hello),
 		.wrapped = str_from(hello->name),
 		.wrapped_digest = hello->server,
-		.is_remembered = hello->is_remembered,
 		.previous_file = hello->previous_file[0] ? hello->previous_file : NULL,
 		.extension = extension,
 	};
 
-	if (hello->protocol == ATTACH_PROTOCOL_1)
-		take_for_release_1(listener, &source, &last);
 	if (!listener->gate->overrides.is_background)
 		return open_in_serve(listener, guest, &source, reply);
 	if (attach_is_session(hello) && !source.file && !listener->gate->tap) {
 		attach_reply_set(reply, ATTACH_MISCONFIGURED,
 				 "mcp needs --config, because only a file declares writes");
 		return false;
-	}
-	if (source.is_remembered && !source.upstream) {
-		attach_default_config(listener->hub.data, &last);
-		source.upstream = last.upstream[0] ? last.upstream : NULL;
 	}
 	prepare_background(listener->gate, hello);
 	if (!open_project(listener, guest, &source, reply))
@@ -203,7 +176,7 @@ void attach_settings_remember(const struct attach_listener *listener,
 
 	if (!listener->gate->overrides.is_background ||
 	    !(attach_is_session(hello) || hello->purpose == ATTACH_RUN) ||
-	    !(names_file(hello) || hello->upstream[0]))
+	    !hello->config[0])
 		return;
 	/* The remembered --upstream keeps another API from getting this one's stored results. */
 	attach_background_config(listener->hub.data, &last);
@@ -211,7 +184,7 @@ void attach_settings_remember(const struct attach_listener *listener,
 		return;
 	fd = file_owner_open(listener->directory_fd, ATTACH_FILE,
 			     O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
-	if (fd < 0 || !attach_remember(fd, listener->hub.data, hello, names_file(hello)))
+	if (fd < 0 || !attach_remember(fd, listener->hub.data, hello))
 		log_note(listener->gate->log, LOG_WARNING, "control-socket-failed", "what",
 			 "cannot record the configuration file in the data directory");
 	if (fd >= 0)

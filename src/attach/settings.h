@@ -11,7 +11,7 @@
 bool attach_settings_open(struct attach_listener *listener, struct attach_guest *guest,
 			  struct project_extension *extension, struct attach_reply *reply);
 
-/* Records the options of an admitted command, for later ones that name no file. */
+/* Records the options of an admitted command, for operators' commands. */
 void attach_settings_remember(const struct attach_listener *listener,
 			      const struct attach_hello *hello);
 

@@ -4,15 +4,14 @@
  * An idle background gateway is replaced if it is older than this program, or if it was started
  * with settings that the command cannot use. A command does that at most once, so two releases
  * never take turns at it. The new gateway starts only when the old one has released the store's
- * lock.
+ * lock. An older gateway that stays is used only if it has this program's protocol.
  */
 #include "attach/upgrade.h"
 
-#include "attach/release_1.h"
 #include "base/env.h"
+#include "base/shell_word.h"
 #include "store/directory.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
@@ -26,36 +25,30 @@ enum {
 	REASON_SIZE = 768,
 };
 
-/* A gateway of protocol 1 refuses it, which also tells its protocol. False: there is no reply. */
+/* Also a refusal tells the gateway's protocol and release. False: there is no reply. */
 static bool ask(const struct upgrade *upgrade, enum attach_purpose purpose,
 		struct attach_reply *out)
 {
 	const struct sockaddr_un address =
 		attach_socket_address(upgrade->directory, ATTACH_SOCKET_FILE);
 	const struct attach_hello hello = {.purpose = purpose, .is_stop = upgrade->is_stop};
-	int fd = attach_call(&address, &hello, ATTACH_PROTOCOL, NULL, out);
+	int fd = attach_call(&address, &hello, NULL, out);
 
 	if (fd >= 0)
 		close(fd);
 	return fd >= 0;
 }
 
-static bool send_hello(const struct upgrade *upgrade, int protocol)
+static bool send_hello(const struct upgrade *upgrade)
 {
 	const struct sockaddr_un address =
 		attach_socket_address(upgrade->directory, ATTACH_SOCKET_FILE);
 	struct attach_client *attach = upgrade->attach;
-	int fd;
+	int fd = attach_call(&address, &attach->hello, attach->pipes, &attach->reply);
 
-	if (attach->adapt && !attach->adapt(attach, protocol)) {
-		attach_reply_set(&attach->reply, ATTACH_FAILED, "cannot attach to a gateway: %s",
-				 strerror(errno));
-		return true;
-	}
-	fd = attach_call(&address, &attach->hello, protocol, attach->pipes, &attach->reply);
 	if (fd < 0)
 		return false;
-	if (attach->reply.status == ATTACH_OK) {
+	if (attach->reply.status == ATTACH_OK && attach->reply.protocol == ATTACH_PROTOCOL) {
 		attach->fd = fd;
 		if (attach->warn)
 			attach->warn(str_from(attach->reply.warnings));
@@ -63,7 +56,7 @@ static bool send_hello(const struct upgrade *upgrade, int protocol)
 		return true;
 	}
 	close(fd);
-	return attach->reply.protocol == protocol; /* else another gateway has taken over */
+	return attach->reply.protocol >= ATTACH_PROTOCOL; /* else an older gateway has taken over */
 }
 
 static bool is_older(const struct attach_reply *gateway, const struct attach_hello *hello)
@@ -78,22 +71,18 @@ static bool may_replace(const struct upgrade *upgrade)
 	return upgrade->attach->may_start && upgrade->turn >= 0 && !upgrade->has_retired &&
 	       !upgrade->has_started &&
 	       (geteuid() == 0 || !store_is_another_users(upgrade->attach->data)) &&
-	       release_1_is_background(upgrade->directory);
+	       attach_is_background(upgrade->directory);
 }
 
 /* Call it with the turn. False: the gateway stays, and has been in use for `patience_ms`. */
-static bool makes_way(struct upgrade *upgrade, int protocol, int64_t patience_ms)
+static bool makes_way(struct upgrade *upgrade, int64_t patience_ms)
 {
 	int64_t now_ms = env_monotonic_ms(&env_machine);
 	struct attach_reply reply;
 
 	if (!may_replace(upgrade))
 		return false;
-	if (protocol == ATTACH_PROTOCOL_1)
-		upgrade->has_retired = release_1_stop_if_idle(upgrade->directory);
-	else
-		upgrade->has_retired =
-			ask(upgrade, ATTACH_RETIRE, &reply) && reply.status == ATTACH_OK;
+	upgrade->has_retired = ask(upgrade, ATTACH_RETIRE, &reply) && reply.status == ATTACH_OK;
 	if (upgrade->has_retired)
 		return true;
 	if (!upgrade->busy_since_ms)
@@ -105,30 +94,21 @@ static bool makes_way(struct upgrade *upgrade, int protocol, int64_t patience_ms
 	return true;
 }
 
-/* False: `out` says what the gateway cannot do. */
-static bool can_honour(const struct upgrade *upgrade, int protocol, char out[REASON_SIZE])
+static void refuse(const struct upgrade *upgrade, const struct attach_reply *gateway)
 {
-	const struct attach_client *attach = upgrade->attach;
+	struct attach_client *attach = upgrade->attach;
+	const char *release = gateway->protocol ? gateway->version : "0.3.0 or earlier";
 
-	for (int needed = protocol + 1; needed <= ATTACH_PROTOCOL; needed++) {
-		if (attach->options[needed]) {
-			snprintf(out, REASON_SIZE, "does not support %s", attach->options[needed]);
-			return false;
-		}
-	}
-	return protocol != ATTACH_PROTOCOL_1 ||
-	       release_1_can_honour(attach, upgrade->directory, out, REASON_SIZE);
-}
-
-static void refuse(const struct upgrade *upgrade, const char *why)
-{
-	attach_reply_set(&upgrade->attach->reply, ATTACH_MISCONFIGURED,
-			 "the gateway in %s is from an older release and %s; %s",
-			 upgrade->attach->data, why,
-			 release_1_is_background(upgrade->directory)
-				 ? "try again when its runs, MCP servers, writes and approvals "
-				   "have finished"
-				 : "restart counterfoil serve with this release");
+	if (attach_is_background(upgrade->directory))
+		attach_reply_set(&attach->reply, ATTACH_MISCONFIGURED,
+				 "a gateway of the older release %s is in use; end its runs and MCP "
+				 "servers, then run `counterfoil stop --data %s`",
+				 release, SHELL_WORD(attach->data));
+	else
+		attach_reply_set(&attach->reply, ATTACH_MISCONFIGURED,
+				 "counterfoil serve in %s is of the older release %s; restart it "
+				 "with this one",
+				 attach->data, release);
 }
 
 static void announce(const struct attach_client *attach)
@@ -143,19 +123,23 @@ static void announce(const struct attach_client *attach)
 }
 
 /* With the turn, no other command replaces the gateway between these steps. */
-static bool attach_to_older(struct upgrade *upgrade, int protocol)
+static bool attach_to_older(struct upgrade *upgrade, const struct attach_reply *gateway)
 {
 	struct attach_client *attach = upgrade->attach;
-	char why[REASON_SIZE];
-	bool is_able = can_honour(upgrade, protocol, why);
+	bool is_usable = gateway->protocol == ATTACH_PROTOCOL;
 
-	if (makes_way(upgrade, protocol, is_able ? SETTLE_MS : REFUSE_MS))
+	if (makes_way(upgrade, is_usable ? SETTLE_MS : REFUSE_MS))
 		return false;
-	if (is_able && !send_hello(upgrade, protocol))
+	if (!is_usable && attach->hello.purpose == ATTACH_PING) {
+		/* An operator's command goes on to the admin API, which every release has. */
+		attach->reply = (struct attach_reply){.status = ATTACH_OK};
+		attach->fd = -1;
+		return true;
+	}
+	if (!is_usable)
+		refuse(upgrade, gateway);
+	else if (!send_hello(upgrade))
 		return false;
-	if (!is_able ||
-	    (protocol == ATTACH_PROTOCOL_1 && release_1_refusal(&attach->reply, why, sizeof(why))))
-		refuse(upgrade, why);
 	else if (attach->reply.status == ATTACH_OK && attach->notify)
 		announce(attach);
 	return true;
@@ -171,27 +155,24 @@ bool upgrade_try_attach(struct upgrade *upgrade)
 	struct attach_client *attach = upgrade->attach;
 	struct attach_reply gateway;
 
-	if (!ask(upgrade, ATTACH_PING, &gateway)) {
-		if (upgrade->turn >= 0 && take_turn(upgrade))
-			release_1_restore_socket(upgrade->directory);
+	if (!ask(upgrade, ATTACH_PING, &gateway))
 		return false;
-	}
 	if (is_older(&gateway, &attach->hello))
 		return take_turn(upgrade) && ask(upgrade, ATTACH_PING, &gateway) &&
 		       is_older(&gateway, &attach->hello) &&
-		       attach_to_older(upgrade, gateway.protocol);
-	if (!send_hello(upgrade, gateway.protocol))
+		       attach_to_older(upgrade, &gateway);
+	if (!send_hello(upgrade))
 		return false;
 	if (attach->reply.status == ATTACH_OK && attach->reply.text[0] && attach->notify)
 		attach->notify(attach->reply.text);
 	if (!attach->reply.needs_restart || gateway.protocol != ATTACH_PROTOCOL ||
 	    strcmp(gateway.version, attach->hello.version) != 0 || !may_replace(upgrade))
 		return true;
-	return take_turn(upgrade) && !makes_way(upgrade, gateway.protocol, SETTLE_MS);
+	return take_turn(upgrade) && !makes_way(upgrade, SETTLE_MS);
 }
 
 bool upgrade_ask_to_stop(const struct upgrade *upgrade, struct attach_reply *out)
 {
 	return !ask(upgrade, ATTACH_RETIRE, out) || out->status == ATTACH_OK ||
-	       (out->protocol != ATTACH_PROTOCOL_1 && release_1_is_background(upgrade->directory));
+	       (out->protocol && attach_is_background(upgrade->directory));
 }

@@ -27,15 +27,4 @@ bool file_version_2_data(const char *file, char *out, size_t size);
 /* Likewise, whether a file of either version has this top-level setting. */
 bool file_has_setting(const char *file, const char *name);
 
-struct settings;
-
-/* A setting that release 0.7.0 does not have; or NULL. */
-const char *find_setting_after_0_7(const struct settings *settings);
-
-/* The same for release 0.8.0. */
-const char *find_setting_after_0_8(const struct settings *settings);
-
-/* The same for 0.9.0. These change nothing that is stored, so a cluster's peers may lack them. */
-const char *find_setting_after_0_9(const struct settings *settings);
-
 #endif

@@ -24,9 +24,7 @@ struct run_counters {
 	atomic_ullong replayed, failed; /* of the answered ones; failed: with a gateway error */
 	atomic_ullong unapproved;	/* of the answered ones: they await approval */
 	atomic_ullong stopped;		/* of the failed ones: held or blocked retries */
-	atomic_ullong observed;		/* ran, but would have been replayed or stopped */
 };
-_Static_assert(sizeof(struct run_counters) == 64, "other releases share it in struct run_shared");
 
 /* Where a client asked to go. */
 struct destination {

@@ -26,7 +26,6 @@ struct project_source {
 	struct str wrapped;		     /* the MCP server of a wrapper; or empty */
 	int64_t wrapped_digest;		     /* of that server; 0: unknown */
 	struct str only;		     /* see settings_name_writes(); or empty */
-	bool is_remembered;		     /* the command did not name the file */
 	const char *previous_file;	     /* another one that was remembered; or NULL */
 	struct project_extension *extension; /* or NULL */
 };

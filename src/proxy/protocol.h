@@ -6,7 +6,7 @@
  * verified with. Then it hands over each intercepted socket with a `struct run_handover`. The run
  * ends when the control connection closes. If the gateway stops, the same hello resumes the run.
  *
- * Other releases share these layouts. attach/control.h says how to extend them.
+ * A change to these layouts needs a new ATTACH_PROTOCOL.
  */
 #ifndef PROXY_PROTOCOL_H
 #define PROXY_PROTOCOL_H
@@ -48,7 +48,6 @@ struct run_shared {
 	char client[RUN_CLIENT_MAX + 1]; /* the command's name */
 	int64_t started_ms;
 	uint16_t port; /* of its listener */
-	bool observes;
 	struct egress egress;
 	struct run_target targets[RUN_TARGETS_MAX];
 	atomic_size_t target_count; /* with --gateway, it grows while other threads read */
@@ -59,26 +58,16 @@ struct run_shared {
 	struct egress upstream_egress; /* for a nested run, that of the outer one */
 
 	struct run_identity identity; /* the run writes it before its first handover */
+
+	/* The gateway writes these. */
 	struct run_counters counters;
-
-	/* Protocol 2. The run writes these before its first hello. */
-	char patterns_2[PATTERN_REPEATABLE + 1]
-		       [REQUEST_PATTERNS_SIZE]; /* the start of `patterns` */
-
-	struct run_report report; /* protocol 2; the gateway writes it */
-
-	struct request_patterns patterns; /* protocol 3 */
-	_Atomic enum task_age task_age;	  /* the first gateway sets it */
-
-	struct run_coverage coverage; /* protocol 4; the gateway writes it */
-	atomic_bool is_reading_task;  /* likewise; a write that came now could not be compared */
-	bool has_jobs;		      /* likewise; see struct interception */
-
-	struct report_unlisted unlisted; /* likewise, after release 0.9.0 */
+	struct run_report report;
+	struct report_unlisted unlisted;
+	struct run_coverage coverage;
+	_Atomic enum task_age task_age; /* the first gateway sets it */
+	atomic_bool is_reading_task;	/* to find its age */
+	bool has_jobs;			/* see struct interception */
 };
-
-#define RUN_SHARED_SIZE_1 (offsetof(struct run_shared, counters.observed) + sizeof(atomic_ullong))
-ATTACH_ASSERT_SIZE_1(RUN_SHARED_SIZE_1, 235560);
 
 /* A query comes with a socket of the run's instead of a client's, for a `struct run_answer`. */
 enum run_purpose {
@@ -86,7 +75,7 @@ enum run_purpose {
 	RUN_ASK_SETTINGS,
 	RUN_ASK_PORT,
 	RUN_ASK_HANDSHAKE,
-	RUN_ASK_REPORT, /* protocol 6: the socket closes once the report agrees with the store */
+	RUN_ASK_REPORT, /* the socket closes once the report agrees with the store */
 };
 
 enum { RUN_CHECK_MS = 10000 };
@@ -113,16 +102,11 @@ struct run_handover {
 	struct run_target target; /* with its port */
 	bool is_https;		  /* the scheme of the URL that the client asked for */
 	bool is_tunnel;		  /* after CONNECT; otherwise a single request in absolute form */
-	uint64_t server;	  /* protocol 2: see proxy/server_link.h; or 0 */
-
-	/* Protocol 3 */
+	uint64_t server;	  /* see proxy/server_link.h; or 0 */
 	enum run_purpose purpose;
 	char addresses[ADDRESSES_TEXT_SIZE]; /* that the client chose; or empty */
 	bool uses_name;			     /* the gateway does not connect to them */
 };
-
-enum { RUN_HANDOVER_SIZE_1 = 324 };
-ATTACH_ASSERT_SIZE_1(offsetof(struct run_handover, is_tunnel) + 1, RUN_HANDOVER_SIZE_1);
 
 /* ATTACH_FAILED without a text: the gateway is reloading, so send it again. */
 static inline bool run_must_resend(const struct attach_reply *reply)

@@ -114,7 +114,7 @@ static void *leave(void *argument)
 	bool had_sessions = false;
 
 	for (; attach_is_store_locked(directory); usleep(CHECK_MS * 1000)) {
-		int fd = attach_call(&address, &hello, ATTACH_PROTOCOL, NULL, &reply);
+		int fd = attach_call(&address, &hello, NULL, &reply);
 		bool is_outside = !attach_peer(fd).pid, may_own = child_has_descendants();
 
 		if (fd < 0)

@@ -5,7 +5,6 @@
 #include "cli/local_gateway.h"
 #include "config/mcp.h"
 #include "config/project.h"
-#include "config/version.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -84,22 +83,6 @@ int mcp_config_load(const char *file, struct attach_hello *hello, struct setting
 	if (here >= 0)
 		close(here);
 	return status;
-}
-
-/* An older gateway would report these as mistakes in the file. */
-static void require_protocol(struct attach_client *attach, const struct settings *settings)
-{
-	attach_require(attach, ATTACH_PROTOCOL_5, "version: 2");
-	if (find_setting_after_0_7(settings))
-		attach_require(attach, ATTACH_PROTOCOL_6, find_setting_after_0_7(settings));
-	if (find_setting_after_0_8(settings))
-		attach_require(attach, ATTACH_PROTOCOL_7, find_setting_after_0_8(settings));
-	if (find_setting_after_0_9(settings))
-		attach_require(attach, ATTACH_PROTOCOL_8, find_setting_after_0_9(settings));
-	for (size_t i = 0; i < settings->action_count; i++) {
-		if (settings->actions[i].operation.len)
-			attach_require(attach, ATTACH_PROTOCOL_4, "an action's `operation`");
-	}
 }
 
 static void print_approval_action(const struct settings *settings, const struct attach_hello *hello,
@@ -186,8 +169,6 @@ static int read_file(const char *file, struct attach_hello *hello, struct attach
 	if (status == EXIT_DONE)
 		find_data(settings, hello->config, out_data);
 	if (status == EXIT_DONE && attach)
-		require_protocol(attach, settings);
-	if (status == EXIT_DONE && attach)
 		check_approve(settings, hello);
 	if (status == EXIT_DONE && attach && hello->purpose == ATTACH_RUN &&
 	    settings->store == SETTINGS_STORE_POSTGRESQL &&
@@ -216,15 +197,14 @@ static void warn(struct str lines)
 /* Earlier releases applied such a file to every command that named none. */
 static int check_last_file(const char *data, const struct attach_hello *last)
 {
-	static struct attach_hello old; /* too large for the stack */
+	char old[PATH_MAX];
 
-	attach_default_config(data, &old);
-	if (old.config[0]) {
+	if (attach_remembers_old_file(data, old)) {
 		command_message(
 			"%s protected this command until now, but lacks `version: 2`; convert "
 			"it with `counterfoil config upgrade FILE` and pass it with --config, or "
 			"delete %s/" ATTACH_FILE " to go without it",
-			old.config, data);
+			old, data);
 		return EXIT_USAGE;
 	}
 	if (last->config[0])
@@ -283,15 +263,9 @@ void mcp_config_share(const struct attach_client *from, struct attach_client *to
 
 	to->data = from->data;
 	to->warn = warn;
-	for (int protocol = ATTACH_PROTOCOL_4; protocol <= ATTACH_PROTOCOL; protocol++) {
-		if (from->options[protocol])
-			attach_require(to, protocol, from->options[protocol]);
-	}
-	to->remembers_lax_file = from->remembers_lax_file;
 	memcpy(hello->version, prepared->version, sizeof(hello->version));
 	memcpy(hello->key, prepared->key, sizeof(hello->key));
 	memcpy(hello->config, prepared->config, sizeof(hello->config));
-	hello->is_remembered = prepared->is_remembered;
 	memcpy(hello->previous_file, prepared->previous_file, sizeof(hello->previous_file));
 	hello->environment_len = 0;
 	add_variables(hello, str_of(prepared->environment, prepared->environment_len));

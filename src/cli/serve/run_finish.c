@@ -45,14 +45,13 @@ static struct report_finishing count_finishing(const struct run_shared *shared, 
 	return open;
 }
 
-static void await_gateway(struct link *link, bool may_finish, struct child *child, int64_t ended_ms)
+static void await_gateway(struct link *link, struct child *child, int64_t ended_ms)
 {
 	int64_t now_ms = env_wall_ms(&env_machine);
 	struct report_finishing open;
 
 	/* A write that is listed as queued or approved may have become unknown since. */
-	if (may_finish)
-		run_summary_review(link);
+	run_summary_review(link);
 	open = count_finishing(link->shared, ended_ms + CLAIM_MS);
 	for (int round = 0; open.count && !child->end_signals && child->channel >= 0 &&
 			    now_ms < time_add(MAX(open.until_ms, ended_ms), GRACE_MS);
@@ -78,9 +77,9 @@ void run_finish_await(struct link *link, struct run_wrappers *wrappers, struct c
 
 	if (is_drilled())
 		return;
-	await_gateway(link, link->attach.options[ATTACH_PROTOCOL_7], child, ended_ms);
+	await_gateway(link, child, ended_ms);
 	for (size_t i = 0; i < count_local(wrappers); i++)
-		await_gateway(&wrappers->gateways[i].link, true, child, ended_ms);
+		await_gateway(&wrappers->gateways[i].link, child, ended_ms);
 }
 
 static size_t count_unmade(const struct run_shared *shared)

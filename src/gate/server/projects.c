@@ -154,7 +154,7 @@ static int check_keys(struct project *project, struct settings_hold *hold,
 	const struct project_source *source = &project->source;
 	int r = 0;
 
-	if (source->file && !source->is_remembered && !atomic_load(&project->has_left))
+	if (source->file && !atomic_load(&project->has_left))
 		r = changes_load(project->gate, hold->settings, source->file, why,
 				 PROJECT_WHY_SIZE);
 	if (r != 0)

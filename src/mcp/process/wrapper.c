@@ -54,16 +54,10 @@ static size_t read_some(int from, char bytes[COPY_SIZE])
 	return len > 0 ? (size_t)len : 0;
 }
 
-struct input {
-	int to;
-	bool is_answered; /* after its end; a gateway of protocol 1 just closes the session */
-};
-
 static void *copy_input(void *argument)
 {
 	struct pollfd output = {.fd = STDOUT_FILENO};
-	const struct input *input = argument;
-	int to = input->to;
+	int to = *(const int *)argument;
 	char bytes[COPY_SIZE];
 	size_t len = read_some(STDIN_FILENO, bytes);
 
@@ -73,8 +67,6 @@ static void *copy_input(void *argument)
 		if (!write_all(to, bytes, len))
 			return NULL;
 	}
-	if (!input->is_answered)
-		_exit(0);
 	close(to);
 	while (poll(&output, 1, -1) < 0 && errno == EINTR)
 		continue;
@@ -105,13 +97,6 @@ bool mcp_print_notice(int control_fd)
 	if (len > 0)
 		write_all(STDERR_FILENO, text, (size_t)len);
 	return len > 0;
-}
-
-/* With a server, its supervisor has the connection. */
-static void *print_notice(void *attach)
-{
-	mcp_print_notice(((const struct attach_client *)attach)->fd);
-	return NULL;
 }
 
 static void on_signal(int number)
@@ -158,8 +143,7 @@ static void link_server(const struct attach_client *attach, int input_fd)
 	uint64_t id = server_link_id(input_fd);
 
 	arena_init(&mem, ENVIRONMENT_MEMORY);
-	if (attach->reply.protocol > ATTACH_PROTOCOL_1)
-		server_link_create(attach->data, id);
+	server_link_create(attach->data, id);
 	server_link_environment(environ, attach->data, id, &mem);
 }
 
@@ -168,7 +152,7 @@ enum attach_status mcp_wrap(struct attach_client *attach, char *const *command,
 {
 	int ours[ATTACH_PIPES], theirs[ATTACH_PIPES], error;
 	enum attach_status status;
-	static struct input input;
+	static int input;
 	pthread_t thread;
 
 	if (!make_pipes(ours, theirs))
@@ -200,14 +184,11 @@ enum attach_status mcp_wrap(struct attach_client *attach, char *const *command,
 		close(attach->fd);
 	}
 	signal(SIGPIPE, SIG_IGN);
-	input = (struct input){ours[MCP_FROM_CLIENT], attach->reply.protocol > ATTACH_PROTOCOL_1};
+	input = ours[MCP_FROM_CLIENT];
 	error = pthread_create(&thread, NULL, copy_input, &input);
 	if (error)
 		return cannot_start(attach, error);
 	pthread_detach(thread);
-	if (!command && attach->hello.only_patterns[0] &&
-	    pthread_create(&thread, NULL, print_notice, attach) == 0)
-		pthread_detach(thread);
 	copy_output(ours[MCP_TO_CLIENT]);
 	return attach_reply_set(&attach->reply, ATTACH_FAILED,
 				"the MCP server or the gateway in %s has stopped", attach->data);

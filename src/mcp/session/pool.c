@@ -217,7 +217,6 @@ static struct mcp_session *start(struct mcp_session *session, struct mcp_hub *hu
 {
 	session->hub = hub;
 	session->loop = &hub->worker->station.loop;
-	session->hello.repeat_window_ms = -1;
 	session->hello.scope = MCP_SCOPE_GATEWAY;
 	memset(session->pipes, -1, sizeof(session->pipes));
 	session->control_fd = -1;

@@ -206,7 +206,7 @@ static enum attach_status configure(struct run *run, struct run_shared *shared,
 					RUN_TARGETS_MAX);
 	if (!shared->has_attached)
 		shared->is_background = gate->overrides.is_background;
-	if (!shared->has_attached && !run->project->source.is_remembered)
+	if (!shared->has_attached)
 		coverage_expect_actions(&shared->coverage, run->project->hold->settings);
 	/* Beside another command, they would be that one's. An API key sees only its own writes. */
 	if (!shared->has_attached && shared->is_background && !run->queries.has_key &&
@@ -233,25 +233,18 @@ static bool watch(struct run *run, int fd)
 	return true;
 }
 
-/* NULL if the file could shrink. What an older run's file lacks is zero, and private. */
+/* NULL if the file could shrink. */
 static struct run_shared *map_shared(int fd)
 {
-	int seals = fcntl(fd, F_GET_SEALS), access = PROT_READ | PROT_WRITE;
-	size_t size = sizeof(struct run_shared), used;
+	int seals = fcntl(fd, F_GET_SEALS);
+	struct run_shared *shared;
 	struct stat status;
-	void *shared;
 
 	if (seals < 0 || !(seals & F_SEAL_SHRINK) || fstat(fd, &status) != 0 ||
-	    (size_t)status.st_size < RUN_SHARED_SIZE_1)
+	    (size_t)status.st_size != sizeof(*shared))
 		return NULL;
-	used = (size_t)status.st_size < size ? (size_t)status.st_size : size;
-	shared = mmap(NULL, size, access, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-	if (shared == MAP_FAILED)
-		return NULL;
-	if (mmap(shared, used, access, MAP_SHARED | MAP_FIXED, fd, 0) != MAP_FAILED)
-		return shared;
-	munmap(shared, size);
-	return NULL;
+	shared = mmap(NULL, sizeof(*shared), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+	return shared == MAP_FAILED ? NULL : shared;
 }
 
 /* NULL on failure. */

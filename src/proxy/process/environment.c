@@ -328,8 +328,6 @@ static int64_t rules_digest(const struct link *link)
 		hasher_add_number(&hasher, shared->targets[i].host.port);
 		hasher_add_part(&hasher, str_from(shared->targets[i].profile));
 	}
-	hasher_add(&hasher, &shared->patterns, sizeof(shared->patterns));
-	hasher_add_number(&hasher, shared->observes);
 	hasher_add_part(&hasher, str_from(link->attach.hello.config));
 	return hasher_end_number(&hasher);
 }

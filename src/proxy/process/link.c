@@ -6,7 +6,6 @@
  */
 #include "proxy/process/link.h"
 
-#include "config/profiles.h"
 #include "proxy/process/roots.h"
 
 #include <fcntl.h>
@@ -30,56 +29,6 @@ static int make_shared_file(size_t size)
 	return -1;
 }
 
-/*
- * A gateway of protocol 1 takes only a file of its own size. So the start of link->shared moves to
- * such a file, and back for a later gateway. Its address and contents stay.
- */
-static bool adapt(struct attach_client *attach, int protocol)
-{
-	struct link *link = list_entry(attach, struct link, attach);
-	size_t size = protocol == ATTACH_PROTOCOL_1 ? RUN_SHARED_SIZE_1 : sizeof(*link->shared);
-	size_t page = (size_t)sysconf(_SC_PAGESIZE), mapped = (size + page - 1) / page * page;
-	void *copy;
-	int fd;
-
-	if (size == link->shared_size)
-		return true;
-	fd = make_shared_file(size);
-	if (fd < 0)
-		return false;
-	copy = mmap(NULL, mapped, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
-	if (copy != MAP_FAILED)
-		memcpy(copy, link->shared, mapped);
-	if (copy == MAP_FAILED || mremap(copy, mapped, mapped, MREMAP_MAYMOVE | MREMAP_FIXED,
-					 link->shared) == MAP_FAILED) {
-		close(fd);
-		return false;
-	}
-	close(link->files[RUN_FD_SHARED]);
-	link->files[RUN_FD_SHARED] = fd;
-	link->shared_size = size;
-	return true;
-}
-
-/*
- * Such a gateway has one upstream for each origin with a profile. It compares the proxies of two
- * runs only for HTTPS on the port that they name, which is all that a public API uses.
- */
-static bool may_share_proxy(const struct attach_client *attach, struct str hosts)
-{
-	const struct run_shared *shared = list_entry(attach, struct link, attach)->shared;
-	struct profile unused;
-
-	for (size_t i = 0; i < shared->target_count; i++) {
-		struct str name = str_from(shared->targets[i].host.name);
-
-		if (shared->targets[i].profile[0] && !profile_for_host(name, &unused) &&
-		    str_contains(hosts, name))
-			return true;
-	}
-	return false;
-}
-
 bool link_init(struct link *link)
 {
 	int shared = make_shared_file(sizeof(*link->shared));
@@ -87,7 +36,6 @@ bool link_init(struct link *link)
 
 	if (shared < 0 || roots < 0)
 		return false;
-	link->shared_size = sizeof(*link->shared);
 	link->shared =
 		mmap(NULL, sizeof(*link->shared), PROT_READ | PROT_WRITE, MAP_SHARED, shared, 0);
 	if (link->shared == MAP_FAILED || !roots_write_all(roots, &link->shared->egress.roots))
@@ -98,8 +46,6 @@ bool link_init(struct link *link)
 		link->files[i] = i == RUN_FD_SHARED ? shared : roots;
 	link->attach.hello.purpose = ATTACH_RUN;
 	link->attach.pipes = link->files;
-	link->attach.adapt = adapt;
-	link->attach.may_share_proxy = may_share_proxy;
 	link->attach.may_start = true;
 	link->attach.fd = -1;
 	return pthread_mutex_init(&link->lock, NULL) == 0;
@@ -206,17 +152,9 @@ void link_end(struct link *link)
 static bool exchange(struct link *link, const struct run_handover *handover, int client,
 		     struct attach_reply *reply)
 {
-	bool is_protocol_1 = link->attach.reply.protocol == ATTACH_PROTOCOL_1;
-	size_t size = is_protocol_1 ? RUN_HANDOVER_SIZE_1 : sizeof(*handover);
 	int fd = link->attach.fd;
 
-	if (link->attach.reply.protocol < ATTACH_PROTOCOL_3 &&
-	    (handover->purpose != RUN_SERVE || (handover->addresses[0] && !handover->uses_name))) {
-		attach_reply_set(reply, ATTACH_FAILED, "the gateway in %s is of an older release",
-				 link->attach.data);
-		return true;
-	}
-	if (!attach_message_send(fd, handover, size, &client, 1) ||
+	if (!attach_message_send(fd, handover, sizeof(*handover), &client, 1) ||
 	    !attach_reply_receive(fd, HANDOVER_MS, reply)) {
 		detach(link);
 		return false;

@@ -10,7 +10,6 @@
 struct link {
 	struct attach_client attach; /* the caller fills data and hello */
 	struct run_shared *shared;
-	size_t shared_size; /* of its file */
 	int files[ATTACH_PIPES];
 	char roots_path[32]; /* for this process's own connections; empty: the system's roots */
 	pthread_mutex_t lock;

@@ -12,7 +12,6 @@ enum { PAUSE_US = 10000 };
 
 struct announcement {
 	char version[ATTACH_VERSION_SIZE], server[HOST_TEXT_SIZE], data[PATH_MAX];
-	uint8_t is_version_2;
 };
 
 static socklen_t address_of(const char *run, struct sockaddr_un *out)
@@ -25,7 +24,7 @@ static socklen_t address_of(const char *run, struct sockaddr_un *out)
 
 void wrappers_announce(const struct attach_client *wrapper)
 {
-	struct announcement own = {.is_version_2 = wrapper->options[ATTACH_PROTOCOL_5] != NULL};
+	struct announcement own = {0};
 	int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
 	struct sockaddr_un address;
 	socklen_t size = address_of(wrapper->hello.enclosing_run, &address);
@@ -56,7 +55,6 @@ static void attach_to(struct run_wrappers *wrappers, const struct announcement *
 		memcpy(it->link.attach.hello.version, wrapper->version, ATTACH_VERSION_SIZE);
 		memcpy(it->link.shared->id, wrappers->run->id, RUN_ID_SIZE);
 		it->link.shared->has_attached = true; /* so it gets no hosts */
-		attach_require(&it->link.attach, ATTACH_PROTOCOL_6, "a report of tool calls");
 		wrappers->count++;
 	}
 	link_ensure(&it->link, &unused);
@@ -69,10 +67,6 @@ static void admit(struct run_wrappers *wrappers, struct announcement *wrapper)
 	wrapper->server[HOST_TEXT_SIZE - 1] = wrapper->data[PATH_MAX - 1] = '\0';
 	snprintf(item.place.host, HOST_TEXT_SIZE, "%s", wrapper->server);
 	item.action = hash_to_int(str_from(wrapper->server)) | 1;
-	if (!wrapper->is_version_2)
-		report_place_set_note(&item.place,
-				      STR("The gateway's file does not apply to it: without a "
-					  "version 2 --config, the wrapper follows version 1"));
 	if (!wrappers->data)
 		run_report_add_own(&wrappers->run->report, &item);
 	if (!wrappers->data || strcmp(wrappers->data, wrapper->data) != 0)

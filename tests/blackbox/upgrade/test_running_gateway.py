@@ -149,3 +149,52 @@ def test_run_restarts_its_gateway_after_its_file_has_gone(shell, api, next_relea
         os.link(next_release, shell.binary)
     shell.stop_gateway()
     assert run.curl(*KEYED, api.url + '/x') == first and api.effects('/x') == 1
+
+
+@pytest.mark.long  # it builds the release
+def test_idle_gateway_of_0_10_0_is_replaced(shell, api, file, release_0_10_0):
+    shell.binary = release_0_10_0
+    old = shell.open(*file)
+    first = old.curl(*KEYED, api.url + '/x')
+    old.end()
+    pid, shell.binary = shell.gateway_pid(), BINARY
+    new = shell.open(*file)
+    assert runs(BINARY, shell) and not is_alive(pid)
+    assert new.curl(*KEYED, api.url + '/x') == first and api.effects('/x') == 1
+
+
+@pytest.mark.long  # it builds the release
+def test_busy_gateway_of_0_10_0_is_named_and_stop_ends_it(shell, file, connect, release_0_10_0):
+    """Until then, an operator can still see what keeps it busy."""
+    shell.binary = release_0_10_0
+    old = connect()
+    id = operation(old.call('merge', NO_WAIT, n=1))['id']
+    old.close()
+    pid, shell.binary = shell.gateway_pid(), BINARY
+    ran = shell.under(file, ('touch', 'ran'))
+    assert ran.returncode == 2 and not (shell.home / 'ran').exists()
+    assert 'older release 0.10.0' in ran.stderr and f'`counterfoil stop --data {shell.data}`' in ran.stderr
+    host = connect()
+    assert 'counterfoil stop' in host.receive(host.send(id=0, method='initialize'))['error']['message']
+    assert shell.ask('op', 'show', id)['state'] == 'awaiting_approval' and shell.gateway_pid() == pid
+    assert shell.run('stop', '--data', shell.data).returncode == 0
+    assert operation(connect().call('merge', NO_WAIT, n=1))['id'] == id and runs(BINARY, shell)
+
+
+@pytest.mark.long  # it builds the release
+def test_serve_of_0_10_0_must_be_restarted(shell, file, release_0_10_0):
+    serve = subprocess.Popen([release_0_10_0, 'serve', *file, '--listen', '127.0.0.1:0', '--admin', '127.0.0.1:0'],
+                             stdout=subprocess.PIPE)
+    shell.processes.append(serve)
+    assert serve.stdout.readline()
+    ran = shell.under(file, ('true',))
+    assert ran.returncode == 2 and 'restart it' in ran.stderr and serve.poll() is None
+
+
+@pytest.mark.long  # it builds the release
+def test_program_of_0_10_0_is_told_to_upgrade(shell, file, release_0_10_0):
+    shell.open(*file).end()
+    pid, shell.binary = shell.gateway_pid(), release_0_10_0
+    ran = shell.under(file, ('touch', 'ran'))
+    assert ran.returncode == 2 and 'mcp install' in ran.stderr and not (shell.home / 'ran').exists()
+    assert shell.gateway_pid() == pid

@@ -208,7 +208,6 @@ struct socket *gateway_attach(struct attach_hello *hello, const int *files, size
 	struct attach_reply reply = {0};
 
 	hello->protocol = ATTACH_PROTOCOL;
-	hello->repeat_window_ms = -1;
 	control->peer->is_pipe = true;
 	require(attach_message_send(control->fd, hello, sizeof(*hello), files, count));
 	if (!attach_admit(&process->listener, socket_give_to_gateway(control->peer)))
