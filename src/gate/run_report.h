@@ -3,7 +3,7 @@
  *
  * The report is in memory that the run shares with its gateway, so it outlives a gateway that
  * stops. One worker writes it, except for the direct connections, which the run's process adds.
- * Its layout and the numbers of the kinds are part of the attach protocol.
+ * Its layout is part of the attach protocol.
  */
 #ifndef GATE_RUN_REPORT_H
 #define GATE_RUN_REPORT_H
@@ -16,15 +16,16 @@
 enum {
 	REPORT_ITEMS_MAX = 1024,
 	REPORT_LINES_MAX = 20,
-	REPORT_REPLAYS_MAX = 10,
 	REPORT_ROUTES_MAX = 24, /* of each kind that is about replays */
 	REPORT_DIRECT_MAX = 32,
-	REPORT_RUN_SIZE = 32,
+	REPORT_NAME_SIZE = 32,
 	REPORT_METHOD_SIZE = 24,
 	REPORT_PATH_SIZE = 256,
+	REPORT_OPERATION_SIZE = 128,
+	REPORT_NOTE_SIZE = 256,
 };
 
-/* In the order of the report. Add new kinds at the end: an older release skips them. */
+/* In the order of the report. */
 enum report_kind {
 	REPORT_NONE,
 
@@ -33,31 +34,12 @@ enum report_kind {
 	REPORT_IN_FLIGHT,
 	REPORT_UNSEEN,
 
-	/* One item for each method, host, path and earlier creation. */
-	REPORT_TASK_HELD,
-
-	/* One item for each method, host and path. */
-	REPORT_REPEATED,
-	REPORT_OBSERVED,
-	REPORT_OBSERVED_REWORDED,
-	REPORT_LATE,
-	REPORT_CONFIRMED,
-	REPORT_VARIANT,
-	REPORT_SIMILAR,
-	REPORT_NEW_KEY,
-	REPORT_REKEYED,
-	REPORT_NEW_CREDENTIAL,
-	REPORT_OVERSIZED,
-	REPORT_BYPASSED,
-
 	/* One item for each host. */
 	REPORT_CA_REJECTED,
 	REPORT_NO_REQUEST,
 	REPORT_CLIENT_CERTIFICATE,
 	REPORT_DATA_DELETED,
 	REPORT_DISK_FULL,
-
-	REPORT_TASK_REPLAYED, /* needs no attention; one item for each route and run */
 
 	/* Why a connection to a named host went direct. One item for each host and program. */
 	REPORT_DIRECT_UNVERIFIED, /* the gateway cannot verify the server */
@@ -68,59 +50,22 @@ enum report_kind {
 	REPORT_DIRECT_NO_PROXY, /* the process ignores the proxy, or lost its hook */
 	REPORT_ADDRESS_REFUSED, /* it could neither go direct nor be protected; added likewise */
 
-	REPORT_NOT_SENT,	  /* one item for each write, until a retry sends it */
-	REPORT_REPEAT_UNAPPROVED, /* one item for each method, host and path */
-	REPORT_UNVERIFIED,	  /* this and the next: one item for each host */
+	REPORT_NOT_SENT,   /* one item for each write, until a retry sends it */
+	REPORT_UNVERIFIED, /* this and the next: one item for each host */
 	REPORT_UNUSED,
 	REPORT_MCP_UNSUPPORTED, /* one item for each host and tool */
-	REPORT_BLOCKED, /* a retry that --idempotent would let run; one item for each place */
-	REPORT_TASK_UNCHECKED, /* this and the next: one item for each method, host and path */
-	REPORT_TASK_UNMARKED,
-
-	/* Why a task sent another run's write again. One item for each method, host and path. */
-	REPORT_TASK_CREDENTIAL,
-	REPORT_TASK_DELETED,
-	REPORT_TASK_FAILURE,
-	REPORT_TASK_SIGN_IN,
-	REPORT_TASK_REWRITTEN,
-
-	/* Replays that may be wrong. Likewise. */
-	REPORT_TASK_MAYBE_DELETED,
-	REPORT_TASK_MISDIRECTED,
-
-	REPORT_HELD, /* like REPORT_TASK_HELD, outside a task */
-
-	/* Rejected because of its idempotency key. One item for each write, until it is sent. */
-	REPORT_KEY_REUSED,
-	REPORT_CREDENTIAL_CHANGED,
-
-	REPORT_RESTORE_HOLD, /* one item for each host */
+	REPORT_RESTORE_HOLD,	/* one item for each host */
 
 	/* One item for each place. */
-	REPORT_REJECTED,     /* and for each problem and note */
-	REPORT_OTHER_FIELDS, /* this and the next: its business key gave it the first result */
-	REPORT_OTHER_CREDENTIAL,
-	REPORT_UNNAMED, /* a recorded write that repeats another */
+	REPORT_REJECTED, /* and for each problem and note */
 	REPORT_UNRECORDED,
 
 	/* The run's process adds these at its end. */
 	REPORT_UNMATCHED_HOST,
-	REPORT_UNMATCHED_PATTERN, /* the option takes the place of the host */
-	REPORT_UNMATCHED_ACTION,  /* likewise their names */
-
-	/* One item for each route; see gate/report/version_1/replay_report.h. */
-	REPORT_TASK_SENT,   /* needs no attention */
-	REPORT_TASK_UNDONE, /* counts only once the run has ended */
-	REPORT_TASK_OVERTAKEN,
-	REPORT_TASK_OTHER_CREDENTIAL,
-	REPORT_TASK_OTHER_KEY,
-	REPORT_TASK_UNNAMED,
-	REPORT_WITHHELD,
+	REPORT_UNMATCHED_ACTION, /* their names take the place of the host */
 
 	REPORT_UNAPPROVED, /* this and the next: one item for each operation */
 	REPORT_DECIDED,
-
-	REPORT_SPLIT_KEY, /* see named_split; one item for each place */
 
 	/* One item for each action and note. See gate/report/declared_report.h. */
 	REPORT_REPLAYED, /* needs no attention */
@@ -157,38 +102,15 @@ enum report_kind {
 	REPORT_KINDS,
 };
 
-#define PER_TASK_ADVICE	    "an action with `unique: {per: task}` in a version 2 file, and --task"
-#define TASK_ATTEMPT_ADVICE "If it is an identical retry, the task's next attempt gets the result"
-#define TASK_EXACT_ADVICE   "For a script, or an agent that resumes, add --exact to the run"
-
 enum report_detail {
-	/* Whether the gateway sends a version 2 write by itself. */
-	DETAIL_MAY_FINISH = -34, /* it has `finish`, and its first attempt has not been judged */
-	DETAIL_WILL_SEND = -32,
-	DETAIL_WILL_NOT_SEND = -30,
-	DETAIL_NEVER_SENDS = -28, /* as is usual, so the text does not say it */
-
-	DETAIL_NEEDS_ATTEMPT = -26, /* a held write whose result the task's next attempt gets */
-
-	/* What would send a replayed write. */
-	DETAIL_NO_REMEDY = 0,  /* it is named */
-	DETAIL_SAME_KEY = -24, /* --free-key, because its own key replays it too */
-	DETAIL_NEEDS_PERMIT = -22,
-	DETAIL_NEEDS_PATTERN = -20,
-
-	DETAIL_NAMED = -18,	  /* a named write, for which --guard and --exact do nothing */
-	DETAIL_NEEDS_FIELD = -16, /* a repeat that only a business key would stop */
-	DETAIL_NEEDS_TASK = -14,  /* a variant that differs only in its credential */
-	DETAIL_NEEDS_EXACT_OR_OUTCOME = -12,
-	DETAIL_NEEDS_OUTCOME = -10, /* a write that an unknown one holds */
-	DETAIL_NEEDS_RESPONSE = -8, /* a write that is held because no response is stored */
-	DETAIL_IN_TASK = -6,	    /* a variant that its task took for another write */
-	DETAIL_NEEDS_EXACT = -4,    /* a write that --exact would not hold */
-	DETAIL_BLOCKED = -2,	    /* a line of operations that includes a REPORT_BLOCKED item */
-	DETAIL_GUARDED = 2, /* a duplicate that no further --guard would stop; a route is odd */
+	/* Whether the gateway sends a write by itself. They are even, unlike report_item.action. */
+	DETAIL_MAY_FINISH = -8, /* it has `finish`, and its first attempt has not been judged */
+	DETAIL_WILL_SEND = -6,
+	DETAIL_WILL_NOT_SEND = -4,
+	DETAIL_NEVER_SENDS = -2, /* as is usual, so the text does not say it */
 
 	/* Why a write was not sent. */
-	DETAIL_NOT_STARTED,
+	DETAIL_NOT_STARTED = 1,
 	DETAIL_CONNECT,
 	DETAIL_DNS,
 	DETAIL_TIMEOUT,
@@ -203,51 +125,42 @@ enum report_detail {
 /* Method and path are empty for a whole host. See report_place_set_path(). */
 struct report_place {
 	char method[REPORT_METHOD_SIZE], host[HOST_TEXT_SIZE], path[REPORT_PATH_SIZE];
+	char operation[REPORT_OPERATION_SIZE]; /* on a shared endpoint; or empty */
 };
-
-/* As report_item.run: the writes are those of jobs, so no one run lists them. */
-#define REPORT_OF_JOBS "jobs"
 
 struct report_item {
 	enum report_kind kind;
-	uint8_t has_probe_reason; /* as its note; takes padding, so all releases share the layout */
+	uint8_t has_probe_reason; /* as its note */
 	uint64_t count;
 	struct operation_id id; /* the newest; zero for a kind without operations */
 	union {
 		int64_t content;      /* digest of the request; odd */
 		int64_t age_ms;	      /* of the oldest write that a REPORT_REPLAYED item counts */
 		int64_t finish_by_ms; /* of REPORT_FINISHING and DETAIL_MAY_FINISH; or 0 */
-		int64_t once_ms; /* even: --once would have stopped this duplicate, for so long */
 	};
 	union {
-		int64_t route;	/* of a write that is not idempotent; see recent_writes.lost */
 		int64_t action; /* from REPORT_REPLAYED on: an odd digest of its name */
-		int64_t detail; /* of a duplicate or an unsent write: enum report_detail */
+		int64_t detail; /* of an open or unsent write: enum report_detail */
 	};
 	union {
-		char run[REPORT_RUN_SIZE];     /* the task's other run, which made `id`; or empty */
-		char program[REPORT_RUN_SIZE]; /* of a direct connection; or empty */
-		char problem[REPORT_RUN_SIZE]; /* the slug of a rejection */
+		char program[REPORT_NAME_SIZE]; /* of a direct connection; or empty */
+		char problem[REPORT_NAME_SIZE]; /* the slug of a rejection */
 	};
 	struct report_place place;
+	char note[REPORT_NOTE_SIZE]; /* its cause or advice; see report_set_note() */
 };
 
 struct run_report {
-	atomic_bool is_kept;   /* a gateway has taken it */
-	atomic_uint version;   /* odd during a change */
-	atomic_int connecting; /* open connections that have carried no request yet */
-	atomic_uint
-		dropped_finishing; /* writes under `finish` that wait for a recount; was padding */
-	atomic_ullong dropped;	   /* other events that did not fit */
-	atomic_ullong repeats; /* writes that were sent again, and would not have been stopped */
-	size_t used;	       /* items from here on are free */
+	atomic_bool is_kept;	       /* a gateway has taken it */
+	atomic_uint version;	       /* odd during a change */
+	atomic_int connecting;	       /* open connections that have carried no request yet */
+	atomic_uint dropped_finishing; /* writes under `finish` that wait for a recount */
+	atomic_ullong dropped;	       /* other events that did not fit */
+	size_t used;		       /* items from here on are free */
 	struct report_item items[REPORT_ITEMS_MAX];
-	/* The last counts the replays that have no item. Releases up to 0.5.0 use all of them. */
-	struct report_item replays[REPORT_REPLAYS_MAX];
 
-	/* Releases up to 0.4.0 neither write nor read what follows. */
 	atomic_bool has_succeeded;	     /* the command exited with 0; set by the run */
-	atomic_bool has_dropped_undelivered; /* takes padding */
+	atomic_bool has_dropped_undelivered; /* see run_report_has_undelivered() */
 	atomic_uint direct_used;	     /* slots taken; may exceed their number */
 	struct {
 		atomic_bool is_ready; /* from then on, the item does not change */
@@ -297,18 +210,10 @@ void run_report_add_direct(struct run_report *report, enum report_kind reason,
 /* The same for any item. */
 void run_report_add_own(struct run_report *report, const struct report_item *item);
 
-/* The operation on a shared endpoint. Set it after the path; a name that needs quoting is left out.
- */
 struct str report_place_operation(const struct report_place *place);
+
+/* A name that needs quoting or does not fit is left out. */
 void report_place_set_operation(struct report_place *place, struct str name);
-
-/* As for a batch or a persisted query: its pattern would also match other operations. */
-#define REPORT_ANY_OPERATION "+"
-bool report_place_is_shared(const struct report_place *place);
-
-/* Whether its request has no field that `by` could name. Set it after the method. */
-bool report_place_lacks_fields(const struct report_place *place);
-void report_place_set_lacks_fields(struct report_place *place, bool lacks_fields);
 
 /* Of a path's segment. A version such as v2 is none. */
 bool report_may_be_id(struct str segment);
@@ -316,10 +221,10 @@ bool report_may_be_id(struct str segment);
 /* Odd, and equal for paths that differ only in IDs. */
 int64_t declared_route_digest(struct str method, struct str path);
 
-/* The cause of a rejection. Set it after the host; the sentences that do not fit are left out. */
-struct str report_place_note(const struct report_place *place);
-void report_place_set_note(struct report_place *place, struct str sentences);
-void report_place_clear_note(struct report_place *place);
+struct str report_note(const struct report_item *item);
+
+/* Keeps the sentences that fit, without the last full stop. If none does, the old note stays. */
+void report_set_note(struct report_item *item, struct str sentences);
 
 /* Is `place` on this route, apart from IDs in its path? Then masks those in `route`. */
 bool report_place_widen(struct report_place *route, const struct report_place *place);
@@ -335,9 +240,6 @@ bool report_is_same_line(const struct report_item *a, const struct report_item *
 
 /* Replaces the item of the same operation, or counts one more of its line. NULL: it is dropped. */
 struct report_item *run_report_add(struct run_report *report, const struct report_item *item);
-
-/* Makes the advice on a route's replays cover a write that was sent there under another ID. */
-void run_report_widen_replays(struct run_report *report, const struct report_place *sent);
 
 /* Takes back up to `count` events of this kind and place. */
 void run_report_retract(struct run_report *report, const struct report_item *item, uint64_t count);
@@ -374,13 +276,6 @@ bool run_report_has_pending_send(const struct run_report *report);
 bool run_report_next_unknown(const struct run_report *report, size_t *position,
 			     struct operation_id *out);
 
-/* Gives an operation that is still listed as unknown another kind. REPORT_NONE removes it. */
-void run_report_resolve(struct run_report *report, const struct operation_id *id,
-			enum report_kind kind);
-
-/* Removes the items of finished operations with this content. */
-void run_report_supersede(struct run_report *report, int64_t content);
-
 /* Before a gateway adds to it. What an earlier one had in flight is unknown. */
 void run_report_resume(struct run_report *report);
 
@@ -389,8 +284,8 @@ struct report_lines {
 	struct report_item lines[REPORT_LINES_MAX];
 	size_t count;
 	uint64_t omitted; /* events that no line counts */
-	struct report_item replays[REPORT_REPLAYS_MAX + 4 * REPORT_ROUTES_MAX];
-	size_t replay_count, sent_count; /* the writes that were sent again come second */
+	struct report_item replays[2 * REPORT_ROUTES_MAX];
+	size_t replay_count;
 	struct report_item keys[REPORT_ROUTES_MAX];
 	size_t key_count;
 };
@@ -409,22 +304,16 @@ const char *report_kind_name(enum report_kind kind);
 /* What happened, as a phrase that follows the request. */
 void report_write_event(const struct report_item *line, struct buf *out);
 
-/* The pattern for a place, in quotes, with `ending` before the last. */
-void report_write_pattern(const struct report_place *place, const char *ending, struct buf *out);
-
-/* How to let a blocked retry to this place run, as a sentence without its full stop. */
-void report_advise_idempotent(const struct report_place *place, struct buf *out);
+/* The pattern for a place, in quotes. */
+void report_write_pattern(const struct report_place *place, struct buf *out);
 
 /* Closes a command in backquotes. `data` is the directory that it must be given; or NULL. */
 void report_end_command(const char *data, struct buf *out);
 
-/* How to supply an operation's response, as the end of a sentence. */
-void report_advise_response(const char *id, const char *data, struct buf *out);
-
-/* Appends how to send a replayed write after all, if the line is about a named one. */
+/* Appends how to send a replayed write after all, if the line suggests that. */
 void report_advise_free_key(const struct report_item *line, const char *data, struct buf *out);
 
-/* Appends the note of a version 2 line, and the advice that its kind always has. */
+/* Appends the note of a line, and the advice that its kind always has. */
 void report_write_note(const struct report_item *line, struct buf *out);
 
 /* What to do. */

@@ -30,11 +30,10 @@ static bool has_kind(const struct json_value *item, enum report_kind kind)
 
 /* The run's last attempt of an operation; NULL if that has been purged. */
 static const struct store_request_row *last_attempt(const struct store_requests *writes,
-						    const struct operation_id *id, bool is_held)
+						    const struct operation_id *id)
 {
 	for (size_t i = 0; i < writes->count; i++) {
-		if (operation_id_equal(&writes->rows[i].id, id) &&
-		    (!is_held || writes->rows[i].is_held))
+		if (operation_id_equal(&writes->rows[i].id, id))
 			return &writes->rows[i];
 	}
 	return NULL;
@@ -69,18 +68,13 @@ void run_writes_add_trimmed(const struct json_value *run, struct run_totals *tot
 static bool is_settled(const struct store_requests *writes, const struct run_totals *totals,
 		       bool is_open, const struct json_value *item)
 {
-	bool is_hold = has_kind(item, REPORT_HELD) || has_kind(item, REPORT_TASK_HELD);
 	bool is_one = number_at(item, "count") == 1; /* a line names only its newest operation */
 	const struct store_request_row *row;
 	struct operation_id id;
 
 	if (!operation_id_read(json_member_str(item, "operation"), &id))
 		return false;
-	row = last_attempt(writes, &id, is_hold);
-	if (is_hold)
-		return row && row->is_allowed;
-	if (has_kind(item, REPORT_BLOCKED))
-		return is_one && row && row->is_allowed;
+	row = last_attempt(writes, &id);
 	if (has_kind(item, REPORT_NOT_SENT))
 		return is_one && row && operation_is_terminal(row->state);
 	if (is_open) /* its gateway follows up its unknown writes, whose client may still retry */

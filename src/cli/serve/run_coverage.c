@@ -103,7 +103,7 @@ void run_coverage_write_routes(const struct run_coverage *coverage, struct buf *
 
 		route.method[REPORT_METHOD_SIZE - 1] = route.path[REPORT_PATH_SIZE - 1] = '\0';
 		buf_printf(out, i ? ", " : "Routes written: ");
-		report_write_pattern(&route, "", out);
+		report_write_pattern(&route, out);
 	}
 	if (count > COVERAGE_ROUTES_MAX)
 		buf_printf(out, " and more");

@@ -175,7 +175,7 @@ static void print_item(const char *prefix, const struct report_item *item, const
 		buf_printf(&line, "The command failed, perhaps before it made such a write");
 	else
 		report_write_next(item, str_from(link->shared->id), data, &line);
-	if (link->attach.hello.task.id[0] && !report_place_note(place).len &&
+	if (link->attach.hello.task.id[0] && !report_note(item).len &&
 	    (item->kind == REPORT_UNKNOWN || item->kind == REPORT_IN_FLIGHT))
 		buf_printf(&line, ". To supply its result, use op resolve --response");
 	print_line(prefix, &line);
@@ -233,8 +233,7 @@ static void print_report(const struct link *link, const char *data)
 	buf_init(&line, LINE_MAX_BYTES);
 	data = is_beside_file(data) ? NULL : data;
 	run_report_read(&link->shared->report, true, &shown);
-	has_rows = print_items(&shown, shown.replays, shown.replay_count + shown.sent_count, link,
-			       data);
+	has_rows = print_items(&shown, shown.replays, shown.replay_count, link, data);
 	has_rows |= print_items(&shown, shown.lines, shown.count, link, data);
 	shown.omitted += link->shared->unlisted.finishing + link->shared->unlisted.unmade;
 	if (shown.omitted)

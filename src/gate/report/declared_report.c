@@ -1,7 +1,7 @@
 /*
  * Chooses the report's lines for a write (see declared_report.h).
  *
- * An item has room for about 230 bytes, so each way out is a short form of the error's detail.
+ * A note has room for 255 bytes, so each way out is a short form of the error's detail.
  */
 #include "gate/report/declared_report.h"
 
@@ -56,7 +56,7 @@ void declared_report(const struct request *request, const struct report_place *p
 	if (note) {
 		snprintf(item.problem, sizeof(item.problem), "%s",
 			 problem_kind(result->problem.problem)->slug);
-		report_place_set_note(&item.place, str_from(note));
+		report_set_note(&item, str_from(note));
 		run_report_add(report, &item);
 	} else if (rejection_is_result(request)) {
 		report_rejection(request, place, report);
@@ -72,7 +72,7 @@ static bool has_room_for_key(const struct run_report *report, struct str key_tex
 	size_t count = 0;
 
 	for (size_t i = 0; i < MIN(report->used, (size_t)REPORT_ITEMS_MAX); i++) {
-		struct str note = report_place_note(&report->items[i].place);
+		struct str note = report_note(&report->items[i]);
 
 		if (report->items[i].kind != REPORT_REJECTED)
 			continue;
@@ -109,9 +109,8 @@ static void report_after_unknown(const struct request *request, struct report_it
 		return;
 	operation_id_write(&request->decided.follows, id);
 	item.kind = REPORT_FOLLOWS_UNKNOWN;
-	report_place_set_note(
-		&item.place,
-		arena_printf(request->mem, "Check the upstream for that write, %s", id));
+	report_set_note(&item,
+			arena_printf(request->mem, "Check the upstream for that write, %s", id));
 	run_report_add(report, &item);
 }
 
@@ -132,10 +131,9 @@ static void report_after_success(const struct request *request, struct report_it
 		return;
 	if (undeclared_has(sent, key | 1)) {
 		item.kind = REPORT_SENT_AGAIN;
-		report_place_set_note(&item.place,
-				      request->policy.action->unique.for_ms
-					      ? STR("Its `for` had passed. To stop that, raise it")
-					      : STR(REPEAT_ADVICE));
+		report_set_note(&item, request->policy.action->unique.for_ms
+					       ? STR("Its `for` had passed. To stop that, raise it")
+					       : STR(REPEAT_ADVICE));
 		if (is_sent && !follows_unknown)
 			run_report_add(report, &item);
 	} else if (is_done) {
@@ -161,7 +159,7 @@ void resend_report(const struct request *request, const struct report_place *pla
 	item = (struct report_item){
 		.kind = REPORT_RESENT, .id = request->result.id, .place = *place};
 	item.action = hash_to_int(str_of((const char *)&item.id, sizeof(item.id))) | 1;
-	report_place_set_note(&item.place, STR("If the search missed it, this is a duplicate"));
+	report_set_note(&item, STR("If the search missed it, this is a duplicate"));
 	if (was_dispatched) /* several requests may have waited for it */
 		run_report_retract(report, &item, UINT64_MAX);
 	run_report_add(report, &item);
@@ -186,9 +184,9 @@ static void report_key(const struct request *request, const struct report_item *
 	snprintf(item.place.host, sizeof(item.place.host), "%.*s",
 		 STR_ARG(str_cut(action->name, NAMES_MAX)));
 	if (request->declared)
-		report_place_set_note(&item.place,
-				      summary_key_line(action, request->reading->path,
-						       request->declared->key.parts, request->mem));
+		report_set_note(&item,
+				summary_key_line(action, request->reading->path,
+						 request->declared->key.parts, request->mem));
 	run_report_add(report, &item);
 }
 
@@ -216,17 +214,16 @@ static void report_replay(const struct request *request, struct report_item item
 		struct report_item shared = item;
 
 		shared.kind = REPORT_SHARED_RESULT;
-		report_place_set_note(
-			&shared.place,
-			STR("If they are separate jobs, a write was lost. Give each its "
-			    "own task, with --task or the header Counterfoil-Task"));
+		report_set_note(&shared,
+				STR("If they are separate jobs, a write was lost. Give each its "
+				    "own task, with --task or the header Counterfoil-Task"));
 		run_report_add(report, &shared);
 	}
 	if (!request->decided.tolerated.len)
 		return;
 	item.kind = REPORT_TOLERATED;
-	report_place_set_note(&item.place, str_from(differs_in(request, request->decided.tolerated,
-							       "The new values were discarded")));
+	report_set_note(&item, str_from(differs_in(request, request->decided.tolerated,
+						   "The new values were discarded")));
 	run_report_add(report, &item);
 }
 
@@ -342,10 +339,10 @@ struct str declared_error_advice(struct str result, struct arena *mem)
 		STR_ARG(text));
 }
 
-static void drop_capped_key(struct report_place *place)
+static void drop_capped_key(struct report_item *line)
 {
-	struct str note = report_place_note(place), rest = STR("");
-	char text[HOST_TEXT_SIZE];
+	struct str note = report_note(line), rest = STR("");
+	char text[REPORT_NOTE_SIZE];
 
 	if (!str_starts_with(note, STR(CAPPED_KEY)))
 		return;
@@ -354,25 +351,25 @@ static void drop_capped_key(struct report_place *place)
 			rest = str_from_index(note, 2);
 	}
 	snprintf(text, sizeof(text), "%.*s", STR_ARG(rest));
-	report_place_clear_note(place);
-	report_place_set_note(place, str_from(text));
+	line->note[0] = '\0';
+	report_set_note(line, str_from(text));
 }
 
 void declared_drop_error_quotes(struct report_lines *shown)
 {
 	shown->key_count = 0;
 	for (size_t i = 0; i < shown->count; i++) {
-		struct report_place *place = &shown->lines[i].place;
-		struct str note = report_place_note(place);
+		struct report_item *line = &shown->lines[i];
+		struct str note = report_note(line);
 		size_t start = str_index(note, STR(ERROR_CONDITION));
-		char text[2 * HOST_TEXT_SIZE];
+		char text[2 * REPORT_NOTE_SIZE];
 
 		if (start == note.len || str_starts_with(note, STR(CAPPED_KEY))) {
-			drop_capped_key(place);
+			drop_capped_key(line);
 			continue;
 		}
 		snprintf(text, sizeof(text), "%.*s" ERROR_CONDITION "\"TEXT\"}]`", (int)start,
 			 note.at);
-		report_place_set_note(place, str_from(text));
+		report_set_note(line, str_from(text));
 	}
 }

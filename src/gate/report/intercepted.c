@@ -86,10 +86,8 @@ void intercepted_name_operation(const struct exchange *exchange, struct str body
 		names = operations_read(generation->settings, exchange->upstream,
 					&exchange->request, body, &mem)
 				.operations;
-	if (names.kind)
-		report_place_set_operation(place, names.kind == OPERATIONS_ONE
-							  ? names.text
-							  : STR(REPORT_ANY_OPERATION));
+	if (names.kind == OPERATIONS_ONE)
+		report_place_set_operation(place, names.text);
 	arena_fini(&mem);
 }
 
@@ -182,12 +180,10 @@ static void report_outcome(struct request *request)
 			    (result->state == STATE_RUNNING && result->outcome == OUTCOME_CREATED);
 
 	if (result->outcome == OUTCOME_UNKNOWN || result->state == STATE_UNKNOWN) {
-		const struct report_place place = own->item.place;
-
 		if (request->recovers_itself)
-			report_place_set_note(&own->item.place, STR(RETRY_ADVICE));
+			report_set_note(&own->item, STR(RETRY_ADVICE));
 		add(request, REPORT_UNKNOWN);
-		own->item.place = place;
+		own->item.note[0] = '\0';
 	} else if (!has_happened) {
 		if (open_write_fails_run(request, own->interception->report) &&
 		    receipt_poll_left(request->owner))

@@ -195,9 +195,8 @@ static void add_warning(struct request *request, const struct reviewer *reviewer
 	item.place = reviewer->place;
 	item.id = request->result.id;
 	report_place_set_path(&shown, path_mask(str_from(later->path), &room));
-	report_place_set_note(&item.place,
-			      arena_printf(request->mem, "That was %s %s. Check the upstream",
-					   later->method, shown.path));
+	report_set_note(&item, arena_printf(request->mem, "That was %s %s. Check the upstream",
+					    later->method, shown.path));
 	run_report_add(reviewer->report, &item);
 }
 

@@ -69,13 +69,13 @@ void open_write_place(const struct settings *settings, const struct store_operat
 
 static void describe_failure(const struct store_operation *write, struct report_item *item)
 {
-	char note[HOST_TEXT_SIZE] = "";
+	char note[REPORT_NOTE_SIZE] = "";
 
 	item->kind = REPORT_FAILED;
 	item->action = hash_to_int(str_of((const char *)&write->id, sizeof(write->id))) | 1;
 	if (write->answer.status >= 300 && item->place.path[0] == '/')
 		snprintf(note, sizeof(note), "The upstream answered %d", write->answer.status);
-	report_place_set_note(&item->place, str_from(note));
+	report_set_note(item, str_from(note));
 }
 
 /* A wrapper's write may be under another file than its run's, and then keeps what its call said. */
@@ -109,11 +109,11 @@ static void describe_finishing(const struct settings *settings, const struct sto
 	if (write->state == STATE_FAILED)
 		describe_failure(write, item);
 	else if (record_is_finishing(write))
-		report_place_clear_note(&item->place);
+		item->note[0] = '\0';
 	else if (write->state == STATE_UNKNOWN || write->state == STATE_RUNNING)
-		report_place_set_note(&item->place, STR("It may have happened"));
+		report_set_note(item, STR("It may have happened"));
 	else
-		report_place_set_note(&item->place, STR("It was not made"));
+		report_set_note(item, STR("It was not made"));
 	item->kind = record_is_finishing(write) ? REPORT_FINISHING : REPORT_UNFINISHED;
 	item->detail = DETAIL_WILL_NOT_SEND;
 	item->finish_by_ms = finish_deadline_ms(operation_action(settings, write), write);
@@ -192,11 +192,9 @@ void open_write_report(const struct request *request, const struct report_place 
 /* A long reason is cut. The operation has all of it. */
 static void note_last_probe(const struct store_command *find, struct report_item *item)
 {
-	struct report_place *place = &item->place;
-	int room = HOST_TEXT_SIZE - (int)strnlen(place->host, HOST_TEXT_SIZE) -
-		   (int)sizeof("Last check: .... ");
+	const size_t room = REPORT_NOTE_SIZE - sizeof("Last check: .... ");
 
-	for (size_t i = find->find.attempt_count; room > 0 && i-- > 0;) {
+	for (size_t i = find->find.attempt_count; i-- > 0;) {
 		const struct store_attempt *attempt = &find->find.attempts[i];
 		struct str why = inquiry_public_reason(attempt->note);
 
@@ -210,9 +208,9 @@ static void note_last_probe(const struct store_command *find, struct report_item
 				why = arena_printf(find->mem,
 						   "Last check: %.*s%s. If it stays "
 						   "unknown, check the upstream and use op resolve",
-						   STR_ARG(str_cut(why, (size_t)room)),
-						   why.len > (size_t)room ? ".." : "");
-			report_place_set_note(place, why);
+						   STR_ARG(str_cut(why, room)),
+						   why.len > room ? ".." : "");
+			report_set_note(item, why);
 			item->has_probe_reason = true;
 			return;
 		}
@@ -229,7 +227,7 @@ static void describe_earlier(const struct store_operation *write, struct report_
 		note = "It has now been made";
 	else if (operation_is_terminal(write->state) || record_is_unsent(write))
 		note = "It was not made";
-	report_place_set_note(&item->place, str_from(note));
+	report_set_note(item, str_from(note));
 	item->detail = 0;
 }
 
@@ -268,7 +266,7 @@ void open_write_review(const struct settings *settings, const struct store_comma
 	    record_is_done(write))
 		item.detail = 0;
 	if (write->state != STATE_UNKNOWN && write->state != STATE_RUNNING) {
-		report_place_clear_note(&item.place);
+		item.note[0] = '\0';
 		item.has_probe_reason = false;
 	}
 	if (item.kind == REPORT_EARLIER) {

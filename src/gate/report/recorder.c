@@ -146,7 +146,7 @@ static void on_claimed(struct store_command *command)
 	}
 	if (!recording->operation.epoch) {
 		line->kind = REPORT_UNRECORDED;
-		report_place_clear_note(&line->place);
+		line->note[0] = '\0';
 	}
 	if (recording->run && line->kind)
 		run_report_add(recording->run->report, line);

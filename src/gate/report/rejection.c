@@ -9,7 +9,7 @@ void rejection_report(const struct problem_facts *problem, const struct report_p
 {
 	const struct problem_kind *kind = problem_kind(problem->problem);
 	struct report_item item = {.kind = REPORT_REJECTED, .place = *place};
-	char fault[HOST_TEXT_SIZE + sizeof(problem->faults->faults[0].detail)];
+	char fault[REPORT_NOTE_SIZE + sizeof(problem->faults->faults[0].detail)];
 	const char *note = problem->detail ? problem->detail : kind->help;
 
 	if (problem->faults && problem->faults->count) {
@@ -19,7 +19,7 @@ void rejection_report(const struct problem_facts *problem, const struct report_p
 		note = fault;
 	}
 	snprintf(item.problem, sizeof(item.problem), "%s", kind->slug);
-	report_place_set_note(&item.place, str_from(note));
+	report_set_note(&item, str_from(note));
 	run_report_add(report, &item);
 }
 
@@ -73,6 +73,6 @@ void rejection_report_outage(const struct request *request, const struct interce
 		return;
 	interception_write_host(interception, &item.place);
 	if (item.kind == REPORT_DATA_DELETED)
-		report_place_set_note(&item.place, STR("Put it back, or restore a backup"));
+		report_set_note(&item, STR("Put it back, or restore a backup"));
 	run_report_add(interception->report, &item);
 }

@@ -4,9 +4,6 @@
 #include "gate/report/replay_text.h"
 #include "gate/report/sending_text.h"
 
-#define DECLARE "To stop it, the gateway's operator can declare an action with a business key"
-#define ALLOW	"If it is a new write, the gateway's operator can allow it with op repeat"
-
 enum { ADVICE_MAX = 1024 };
 
 static const struct {
@@ -18,27 +15,11 @@ static const struct {
 			    "operator must check the upstream. If it happened, op resolve "
 			    "--response gives a retry its result; otherwise --did-not lets it run"},
 	[REPORT_UNAPPROVED] = {false, "Once it is approved, an identical request gets its result"},
-	[REPORT_HELD] = {false, ALLOW},
-	[REPORT_TASK_HELD] = {false, ALLOW},
-	[REPORT_BLOCKED] = {false, ALLOW},
-	[REPORT_KEY_REUSED] = {false, "If it is a new write, give it a new idempotency key"},
-	[REPORT_REPEATED] = {true, DECLARE},
-	[REPORT_LATE] = {true, DECLARE},
-	[REPORT_VARIANT] = {true,
-			    DECLARE ", or list a header that changes in tokens.ignore_headers"},
-	[REPORT_REKEYED] = {true, DECLARE},
-	[REPORT_UNNAMED] = {true, DECLARE},
-	[REPORT_TASK_UNNAMED] = {true, DECLARE},
-	[REPORT_OVERSIZED] = {true, "The gateway's operator can raise limits.max_body"},
-	[REPORT_BYPASSED] = {true, "The gateway's operator can declare an action for it"},
 	[REPORT_CA_REJECTED] = {true, "Make it trust the file in $SSL_CERT_FILE"},
 	[REPORT_UNVERIFIED] = {true, "The gateway's operator can set the upstream's ca_file"},
 	[REPORT_REJECTED] = {true, "See the error that its client got"},
 	[REPORT_MCP_UNSUPPORTED] = {true},
 	[REPORT_UNRECORDED] = {true},
-	[REPORT_OTHER_FIELDS] = {true},
-	[REPORT_OTHER_CREDENTIAL] = {true},
-	[REPORT_TASK_REPLAYED] = {true},
 	[REPORT_REPLAYED] = {true},
 	[REPORT_TOLERATED] = {true},
 	[REPORT_REFUSED] = {true},
@@ -64,20 +45,10 @@ static void advise(const struct report_item *line, struct buf *out)
 	char id[OPERATION_ID_TEXT + 1];
 
 	operation_id_write(&line->id, id);
-	if (line->kind == REPORT_TASK_HELD && line->detail == DETAIL_NEEDS_RESPONSE) {
-		buf_printf(out, "That write took effect, and the gateway's operator can ");
-		report_advise_response(id, NULL, out);
-		buf_append_byte(out, ' ');
-	} else if (line->kind == REPORT_TASK_HELD && line->detail == DETAIL_NEEDS_ATTEMPT) {
-		buf_printf(out, TASK_ATTEMPT_ADVICE ". ");
-	}
 	if ((line->kind == REPORT_REJECTED || line->kind == REPORT_UNKNOWN ||
 	     line->kind >= REPORT_REPLAYED) &&
-	    report_place_note(&line->place).len)
+	    report_note(line).len)
 		report_write_note(line, out);
-	else if (report_place_lacks_fields(&line->place) &&
-		 str_equal(str_from(kinds[line->kind].advice), STR(DECLARE)))
-		buf_printf(out, "To stop it, use " PER_TASK_ADVICE);
 	else
 		buf_append_str(out, str_from(kinds[line->kind].advice));
 	if (!operation_id_equal(&line->id, &(struct operation_id){0}))

@@ -41,7 +41,7 @@ void report_write_rows(const struct report_lines *shown, const struct report_ite
 	int width = 0, rows = 0;
 
 	if ((line->kind != REPORT_REPLAYED && line->kind != REPORT_CONTENT_REPEAT) ||
-	    report_place_note(&line->place).len)
+	    report_note(line).len)
 		return;
 	if (line->kind == REPORT_CONTENT_REPEAT && has_plain_replays(shown, line))
 		return;
@@ -49,7 +49,7 @@ void report_write_rows(const struct report_lines *shown, const struct report_ite
 		width = MAX(width, (int)strlen(shown->keys[i].place.host));
 	for (size_t i = 0; i < shown->key_count && rows < ROWS_MAX; i++) {
 		const struct report_item *key = &shown->keys[i];
-		struct str text = report_place_note(&key->place);
+		struct str text = report_note(key);
 
 		if (key->action != line->action)
 			continue;

@@ -1,9 +1,4 @@
-/*
- * Compares the places of a report, and keeps their further texts (see run_report.h).
- *
- * The layout of an item is fixed. So an operation's name follows the NUL of the path, and a note
- * that of the host, where an older release does not look.
- */
+/* Compares the places of a report, and keeps its notes (see run_report.h). */
 #include "gate/run_report.h"
 
 #include "base/hash.h"
@@ -15,33 +10,9 @@ static struct str text_of(const char *field, size_t size)
 	return str_of(field, strnlen(field, size - 1));
 }
 
-static struct str second_text(const char *field, size_t size)
-{
-	size_t start = text_of(field, size).len + 1;
-
-	return start < size ? text_of(field + start, size - start) : STR("");
-}
-
-/* False: it does not fit. */
-static bool set_second_text(char *field, size_t size, struct str text)
-{
-	size_t start = text_of(field, size).len + 1;
-
-	if (start + text.len >= size)
-		return false;
-	snprintf(field + start, size - start, "%.*s", STR_ARG(text));
-	return true;
-}
-
 struct str report_place_operation(const struct report_place *place)
 {
-	return report_place_is_shared(place) ? STR("")
-					     : second_text(place->path, sizeof(place->path));
-}
-
-bool report_place_is_shared(const struct report_place *place)
-{
-	return str_equal(second_text(place->path, sizeof(place->path)), STR(REPORT_ANY_OPERATION));
+	return text_of(place->operation, sizeof(place->operation));
 }
 
 void report_place_set_operation(struct report_place *place, struct str name)
@@ -50,40 +21,25 @@ void report_place_set_operation(struct report_place *place, struct str name)
 		if (name.at[i] <= ' ' || name.at[i] > '~' || strchr("'`\\*?[", name.at[i]))
 			return;
 	}
-	if (name.len)
-		(void)set_second_text(place->path, sizeof(place->path), name);
+	if (name.len && name.len < sizeof(place->operation))
+		snprintf(place->operation, sizeof(place->operation), "%.*s", STR_ARG(name));
 }
 
-struct str report_place_note(const struct report_place *place)
+struct str report_note(const struct report_item *item)
 {
-	return second_text(place->host, sizeof(place->host));
+	return text_of(item->note, sizeof(item->note));
 }
 
-void report_place_set_note(struct report_place *place, struct str sentences)
+void report_set_note(struct report_item *item, struct str sentences)
 {
 	sentences.len -= str_ends_with(sentences, STR("."));
-	while (sentences.len && !set_second_text(place->host, sizeof(place->host), sentences)) {
+	while (sentences.len >= sizeof(item->note)) {
 		while (sentences.len && !str_ends_with(sentences, STR(". ")))
 			sentences.len--;
 		sentences.len -= sentences.len ? 2 : 0;
 	}
-}
-
-void report_place_clear_note(struct report_place *place)
-{
-	(void)set_second_text(place->host, sizeof(place->host), STR(""));
-}
-
-bool report_place_lacks_fields(const struct report_place *place)
-{
-	return second_text(place->method, sizeof(place->method)).len ||
-	       report_place_is_shared(place);
-}
-
-void report_place_set_lacks_fields(struct report_place *place, bool lacks_fields)
-{
-	(void)set_second_text(place->method, sizeof(place->method),
-			      lacks_fields ? STR("-") : STR(""));
+	if (sentences.len)
+		snprintf(item->note, sizeof(item->note), "%.*s", STR_ARG(sentences));
 }
 
 bool report_may_be_id(struct str segment)
@@ -135,7 +91,6 @@ static bool widen(struct report_place *route, const struct report_place *place, 
 	if (left.len || right.len)
 		return false;
 	memcpy(route->path, path, sizeof(path));
-	report_place_set_operation(route, report_place_operation(place));
 	return true;
 }
 

@@ -39,12 +39,6 @@ static bool has_operation(const struct report_item *item, const struct operation
 	return is_of_operation(item->kind) && operation_id_equal(&item->id, id);
 }
 
-static bool is_about_replays(enum report_kind kind)
-{
-	return kind == REPORT_TASK_REPLAYED ||
-	       (kind >= REPORT_TASK_SENT && kind <= REPORT_WITHHELD);
-}
-
 static bool is_suspicion(enum report_kind kind)
 {
 	return kind >= REPORT_UNDONE && kind <= REPORT_DELETED;
@@ -52,10 +46,8 @@ static bool is_suspicion(enum report_kind kind)
 
 bool report_is_same_line(const struct report_item *a, const struct report_item *b)
 {
-	bool is_held = a->kind == REPORT_TASK_HELD || a->kind == REPORT_HELD ||
-		       a->kind == REPORT_UNAPPROVED || a->kind == REPORT_DECIDED ||
-		       a->kind == REPORT_FINISHING || a->kind == REPORT_UNFINISHED;
-	bool is_conflict = a->kind == REPORT_KEY_REUSED || a->kind == REPORT_CREDENTIAL_CHANGED;
+	bool is_listed_alone = a->kind == REPORT_UNAPPROVED || a->kind == REPORT_DECIDED ||
+			       a->kind == REPORT_FINISHING || a->kind == REPORT_UNFINISHED;
 
 	if (report_sending(a) != report_sending(b))
 		return false;
@@ -64,23 +56,15 @@ bool report_is_same_line(const struct report_item *a, const struct report_item *
 	if (a->kind >= REPORT_REPLAYED && !report_is_background(a->kind))
 		return a->kind == b->kind && a->action == b->action &&
 		       strncmp(a->problem, b->problem, sizeof(a->problem)) == 0 &&
-		       str_equal(report_place_note(&a->place), report_place_note(&b->place));
-	if ((a->kind == REPORT_UNNAMED || is_about_replays(a->kind)) && b->kind == a->kind) {
-		struct report_place route = a->place;
-
-		return (a->kind == REPORT_UNNAMED ||
-			(a->detail == b->detail && strncmp(a->run, b->run, sizeof(a->run)) == 0)) &&
-		       report_place_widen(&route, &b->place);
-	}
+		       str_equal(report_note(a), report_note(b));
 	return a->kind == b->kind && (a->kind != REPORT_NOT_SENT || a->detail == b->detail) &&
-	       (!is_conflict || a->content == b->content) &&
-	       (!is_held || operation_id_equal(&a->id, &b->id)) &&
+	       (!is_listed_alone || operation_id_equal(&a->id, &b->id)) &&
 	       ((!report_is_direct(a->kind) && a->kind != REPORT_REJECTED) ||
 		strncmp(a->program, b->program, sizeof(a->program)) == 0) &&
 	       str_equal(report_place_operation(&a->place), report_place_operation(&b->place)) &&
 	       ((a->kind != REPORT_REJECTED && a->kind != REPORT_UNKNOWN &&
 		 a->kind != REPORT_EARLIER) ||
-		str_equal(report_place_note(&a->place), report_place_note(&b->place))) &&
+		str_equal(report_note(a), report_note(b))) &&
 	       strncmp(a->place.path, b->place.path, REPORT_PATH_SIZE) == 0 &&
 	       strncmp(a->place.host, b->place.host, HOST_TEXT_SIZE) == 0 &&
 	       strncmp(a->place.method, b->place.method, REPORT_METHOD_SIZE) == 0;
@@ -97,9 +81,7 @@ static size_t find_slot(const struct run_report *report, const struct report_ite
 			bool *out_is_full)
 {
 	size_t used = used_of(report), slot = used, of_kind = 0;
-	size_t places = is_about_replays(item->kind) || item->kind == REPORT_REPLAYED ||
-					item->kind == REPORT_REPLAYED_KEY
-
+	size_t places = item->kind == REPORT_REPLAYED || item->kind == REPORT_REPLAYED_KEY
 				? REPORT_ROUTES_MAX
 				: PLACES_PER_KIND;
 	bool is_single = is_of_operation(item->kind), is_unsent = item->kind == REPORT_NOT_SENT;
@@ -141,10 +123,7 @@ static void drop(struct run_report *report, const struct report_item *item)
 		report->dropped_finishing++;
 	else
 		report->dropped += item->kind != REPORT_IN_FLIGHT && item->place.method[0] &&
-				   item->kind != REPORT_TASK_REPLAYED &&
-				   item->kind != REPORT_TASK_SENT &&
-				   item->kind != REPORT_TASK_UNDONE && !is_suspicion(item->kind) &&
-				   !is_backlog(item->kind);
+				   !is_suspicion(item->kind) && !is_backlog(item->kind);
 }
 
 /* The last item of a kind that repeats the line of the one before it, which is *out_earlier. */
@@ -217,15 +196,10 @@ struct report_item *run_report_add(struct run_report *report, const struct repor
 	if (item->kind == REPORT_UNKNOWN && report->items[slot].kind == REPORT_UNKNOWN &&
 	    report->items[slot].has_probe_reason && !item->has_probe_reason) {
 		line.place = report->items[slot].place;
+		memcpy(line.note, report->items[slot].note, sizeof(line.note));
 		line.has_probe_reason = true;
 	}
-	if (item->kind == REPORT_TASK_UNDONE && count > 1) /* later ones are withdrawn first */
-		line.id = report->items[slot].id;
-	if ((item->kind == REPORT_UNNAMED || is_about_replays(item->kind)) && count > 1) {
-		(void)report_place_widen(&line.place, &report->items[slot].place);
-		line.detail |= report->items[slot].detail;
-	}
-	if ((item->kind >= REPORT_REPLAYED || item->kind == REPORT_TASK_REPLAYED) && count > 1) {
+	if (item->kind >= REPORT_REPLAYED && count > 1) {
 		report_place_merge(&line.place, &report->items[slot].place);
 		if (line.age_ms < report->items[slot].age_ms)
 			line.age_ms = report->items[slot].age_ms;
@@ -305,16 +279,6 @@ void run_report_add_own(struct run_report *report, const struct report_item *ite
 	}
 	report->direct[slot].item = *item;
 	report->direct[slot].is_ready = true;
-}
-
-void run_report_widen_replays(struct run_report *report, const struct report_place *sent)
-{
-	report->version++;
-	for (size_t i = 0; i < used_of(report); i++) {
-		if (is_about_replays(report->items[i].kind) && report->items[i].detail)
-			(void)report_place_widen(&report->items[i].place, sent);
-	}
-	report->version++;
 }
 
 enum report_kind run_report_settle(struct run_report *report, const struct operation_id *id)
@@ -400,28 +364,6 @@ bool run_report_next_unknown(const struct run_report *report, size_t *position,
 	return false;
 }
 
-void run_report_resolve(struct run_report *report, const struct operation_id *id,
-			enum report_kind kind)
-{
-	for (size_t i = 0; i < used_of(report); i++) {
-		struct report_item *item = &report->items[i];
-
-		if (item->kind == REPORT_UNKNOWN && has_operation(item, id))
-			item->kind = kind;
-	}
-}
-
-void run_report_supersede(struct run_report *report, int64_t content)
-{
-	for (size_t i = 0; i < used_of(report); i++) {
-		struct report_item *item = &report->items[i];
-
-		if ((item->kind == REPORT_UNKNOWN || item->kind == REPORT_UNSEEN) &&
-		    item->content == content)
-			item->kind = REPORT_NONE;
-	}
-}
-
 void run_report_resume(struct run_report *report)
 {
 	report->version += report->version & 1;
@@ -454,7 +396,7 @@ static size_t copy_items(const struct run_report *report, struct report_item *ou
 
 static void terminate(struct report_item *item)
 {
-	TERMINATE(item->run);
+	TERMINATE(item->program);
 	TERMINATE(item->place.method);
 	TERMINATE(item->place.host);
 	TERMINATE(item->place.path);
@@ -492,38 +434,11 @@ static size_t take_finished(struct report_item *items, size_t count, struct repo
 	return take_routes(items, count, REPORT_FINISHED, out);
 }
 
-static void read_replays(const struct run_report *report, struct report_item *items, size_t count,
-			 struct report_lines *out)
+static void read_replays(struct report_item *items, size_t count, struct report_lines *out)
 {
-	out->replay_count = take_routes(items, count, REPORT_TASK_REPLAYED, out->replays);
-	out->replay_count +=
-		take_routes(items, count, REPORT_REPLAYED, out->replays + out->replay_count);
+	out->replay_count = take_routes(items, count, REPORT_REPLAYED, out->replays);
 	out->replay_count += take_finished(items, count, out->replays + out->replay_count);
-	for (size_t i = 0; i < REPORT_REPLAYS_MAX; i++) {
-		struct report_item *line = &out->replays[out->replay_count];
-
-		*line = report->replays[i];
-		line->kind = REPORT_TASK_REPLAYED;
-		terminate(line);
-		out->replay_count += line->count != 0;
-	}
 	out->key_count = take_routes(items, count, REPORT_REPLAYED_KEY, out->keys);
-	out->sent_count =
-		take_routes(items, count, REPORT_TASK_SENT, out->replays + out->replay_count);
-}
-
-/* A blocked retry needs no line of its own if the write that blocked it has one. */
-static void merge_blocked(struct report_item *items, size_t count)
-{
-	for (struct report_item *retry = items; retry && retry < items + count; retry++) {
-		for (size_t i = 0; retry->kind == REPORT_BLOCKED && i < count; i++) {
-			if ((items[i].kind == REPORT_UNKNOWN || items[i].kind == REPORT_UNSEEN) &&
-			    memcmp(&items[i].place, &retry->place, sizeof(retry->place)) == 0) {
-				items[i].detail = DETAIL_BLOCKED;
-				retry->kind = REPORT_NONE;
-			}
-		}
-	}
 }
 
 /* A retry that was held needs no advice once its write is approved or resolved. */
@@ -536,7 +451,7 @@ static void drop_followed_advice(const struct run_report *report, struct report_
 		return;
 	write = run_report_find(report, &line->id);
 	if (!write || write->kind != (is_unapproved ? REPORT_UNAPPROVED : REPORT_UNKNOWN))
-		report_place_clear_note(&line->place);
+		line->note[0] = '\0';
 }
 
 /* Merges equal items into the first of them, and counts those that remain by kind. */
@@ -549,8 +464,8 @@ static void group(struct report_item *items, size_t count, bool has_ended, bool 
 
 		if ((unsigned)item->kind >= REPORT_KINDS || item->kind == REPORT_REPLAYED_KEY ||
 		    (may_be_spare && !may_have_failed) ||
-		    ((item->kind == REPORT_IN_FLIGHT || item->kind == REPORT_TASK_UNDONE ||
-		      item->kind == REPORT_UNDONE || is_backlog(item->kind)) &&
+		    ((item->kind == REPORT_IN_FLIGHT || item->kind == REPORT_UNDONE ||
+		      is_backlog(item->kind)) &&
 		     !has_ended))
 			item->kind = REPORT_NONE;
 		for (size_t later = i + 1; item->kind && later < count; later++) {
@@ -604,10 +519,9 @@ void run_report_read(const struct run_report *report, bool has_ended, struct rep
 	size_t count = items ? copy_items(report, items) : 0;
 	size_t of_kind[REPORT_KINDS] = {0}, shares[REPORT_KINDS] = {0};
 
-	read_replays(report, items, count, out);
+	read_replays(items, count, out);
 	out->count = 0;
 	out->omitted = report->dropped + report->dropped_finishing + (items ? 0 : used_of(report));
-	merge_blocked(items, count);
 	group(items, count, has_ended, has_ended && !report->has_succeeded, of_kind);
 	share_lines(of_kind, shares);
 	for (enum report_kind kind = REPORT_NONE + 1; kind < REPORT_KINDS; kind++) {
@@ -669,7 +583,7 @@ bool run_report_is_redundant(const struct run_report *report, const struct repor
 		       run_report_find(report, &line->id);
 	if (line->kind == REPORT_CONTENT_REPEAT)
 		return has_tolerated_line(shown, line);
-	if (line->kind != REPORT_REPLAYED || report_place_note(&line->place).len)
+	if (line->kind != REPORT_REPLAYED || report_note(line).len)
 		return false;
 	for (size_t i = 0; i < sizeof(specific) / sizeof(specific[0]); i++) {
 		if (covers_replays(shown, specific[i], line))

@@ -35,9 +35,8 @@ int64_t undeclared_add(struct undeclared_writes *sent, const struct recorded_wri
 			       1;
 		buf_init(&rule, RULE_MAX);
 		write_rule(write, &rule);
-		report_place_set_note(&line->place,
-				      STR("Declare an action with `unique: {per: content}`"));
-		report_place_set_note(&line->place, buf_str(&rule)); /* if it fits */
+		report_set_note(line, STR("Declare an action with `unique: {per: content}`"));
+		report_set_note(line, buf_str(&rule)); /* if it fits */
 		buf_fini(&rule);
 	}
 	undeclared_remember(sent, digest);

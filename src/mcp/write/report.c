@@ -104,13 +104,13 @@ static void add(const struct mcp_call *call, enum report_kind kind, int64_t deta
 
 	item.detail = detail;
 	if (kind == REPORT_UNKNOWN && call->request->recovers_itself)
-		report_place_set_note(&item.place, STR(RETRY_ADVICE));
+		report_set_note(&item, STR(RETRY_ADVICE));
 	else if (kind == REPORT_UNKNOWN &&
 		 record_is_left_to_client(&call->request->command.operation,
 					  call->request->policy.action))
-		report_place_set_note(&item.place, STR(TOOL_ERROR_ADVICE));
+		report_set_note(&item, STR(TOOL_ERROR_ADVICE));
 	else if (kind == REPORT_UNKNOWN)
-		report_place_set_note(&item.place, mcp_result_error_advice(call));
+		report_set_note(&item, mcp_result_error_advice(call));
 	run_report_add(report_of(call->session), &item);
 }
 

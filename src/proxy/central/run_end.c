@@ -158,13 +158,8 @@ static void describe_next(struct store_command *command)
 		if (command->result == 0)
 			open_write_place(it->generation->settings, &command->operation,
 					 &line->place);
-		if (command->result == 0 && line->kind == REPORT_TASK_HELD &&
-		    command->operation.action.len && command->operation.state == STATE_COMPLETED)
-			line->detail = command->operation.answer.is_kept ? DETAIL_NEEDS_ATTEMPT
-									 : DETAIL_NEEDS_RESPONSE;
 		if (command->result == 0 && line->kind == REPORT_UNKNOWN)
-			report_place_set_note(&line->place,
-					      advise_on_unknown(it, &command->operation));
+			report_set_note(line, advise_on_unknown(it, &command->operation));
 		run_report_add(&it->tally.report, line);
 	}
 	if (it->described < it->stored_count) {
@@ -200,9 +195,6 @@ static void list_row(struct ending *it, const struct store_request_row *row)
 		line.kind = REPORT_UNKNOWN;
 	else if (row->state == STATE_RUNNING && row->outcome != OUTCOME_CREATED)
 		line.kind = REPORT_IN_FLIGHT;
-	else if (it->is_partial && row->is_held && !row->is_allowed &&
-		 row->outcome != OUTCOME_UNKNOWN)
-		line.kind = it->agent.given.task[0] ? REPORT_TASK_HELD : REPORT_HELD;
 	else if (row->state == STATE_AWAITING_APPROVAL)
 		line.kind = REPORT_UNAPPROVED;
 	else if (row->outcome == OUTCOME_AWAITING_APPROVAL)

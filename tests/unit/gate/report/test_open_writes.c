@@ -12,13 +12,13 @@ static void list_write(struct run_report *report, enum report_kind kind)
 {
 	struct report_item item = {.kind = kind, .id = write_id};
 
-	report_place_set_note(&item.place, STR(RETRY_ADVICE));
+	report_set_note(&item, STR(RETRY_ADVICE));
 	assert_non_null(run_report_add(report, &item));
 }
 
 static struct str note_of(const struct run_report *report)
 {
-	return report_place_note(&run_report_find(report, &write_id)->place);
+	return report_note(run_report_find(report, &write_id));
 }
 
 static void review(struct run_report *report, const char *reason)
