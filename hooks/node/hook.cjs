@@ -30,8 +30,6 @@ const ADDON_HEAD_BYTES = 64 * 1024; // the names of the functions that a library
 const OWN_ROOTS = 1; // bits of the byte before the ClientHello
 const OWN_CERTIFICATE = 2;
 const WATCH_MS = 1000;
-const SENT_ELSEWHERE = 0; // offsets in a wrapped server's file; see src/proxy/server_link.h
-const UNOBSERVABLE = 1;
 
 // Deno and Bun use the proxy variables, and Deno may not be allowed to read the environment.
 const description = process.versions.deno || process.versions.bun ? '' : process.env.COUNTERFOIL_HOOK;
@@ -39,7 +37,6 @@ const runs = (description || '').split(';').filter(Boolean).map(parseRun);
 const tunnels = new WeakMap(); // the route of each redirected socket
 const watched = new WeakSet(); // sockets of takeWrite()
 const contacts = new Set();
-const elsewhere = new WeakSet(); // in a wrapped server, the sockets that the gateway does not see
 const usesDefaultRoots = new WeakSet(); // secure contexts
 const usersProxies = new Set(); // the host and port of each proxy that the program sees instead of the listener
 let inherited; // the environment before anything was hidden
@@ -73,7 +70,7 @@ function install() {
   if (!live) return;
   if ((process.moduleLoadList || []).includes('NativeModule child_process')) quietly(patchSpawnBinding);
   whenLoaded({
-    net: patchNet, tls: patchTls, http2: patchHttp2, child_process: patchChildProcess, worker_threads: patchWorker,
+    net: patchNet, tls: patchTls, child_process: patchChildProcess, worker_threads: patchWorker,
     dns: (dns) => { systemLookup = dns.lookup; },
   });
   patchProcess();
@@ -115,13 +112,10 @@ function whenLoaded(patches) {
 // Runs
 
 function parseRun(text) {
-  const [port, given, pid, pipe, hosts = '', ca = ''] = text.split(' ');
-  const flags = String(given).includes('.') && quietly(() => serverFile(text, given));
-  const secret = flags ? given : String(given).split('.')[0];
+  const [port, secret, pid, pipe, hosts = '', ca = ''] = text.split(' ');
   return {
     port: Number(port),
     secret,
-    flags,
     pid: Number(pid),
     pipe,
     ...parseLists(hosts, ca),
@@ -159,22 +153,6 @@ function readExtraRoots() {
 
 function authorizationOf(run) {
   return `Proxy-Authorization: Basic ${Buffer.from(`counterfoil:${run.secret}`).toString('base64')}\r\n`;
-}
-
-// A process that could not report its other traffic must not pass for the wrapped server.
-function serverFile(text, secret) {
-  const server = secret.split('.')[1];
-  const path = `${Buffer.from(/ data=(\w+)/.exec(text)[1], 'hex')}/mcp-flags-${server}`;
-  fs.closeSync(fs.openSync(path, 'r+'));
-  return path;
-}
-
-function setFlag(flag) {
-  new Set(runs.map((run) => run.flags).filter(Boolean)).forEach((path) => quietly(() => {
-    const fd = fs.openSync(path, 'r+');
-    quietly(() => fs.writeSync(fd, '1', flag));
-    fs.closeSync(fd);
-  }));
 }
 
 function openPipe(run) {
@@ -327,7 +305,6 @@ function patchNet(net) {
 
     tunnels.delete(this);
     if (watched.delete(this)) delete this._writeGeneric;
-    noteConnection(this, route ? route.run : listener);
     if (options && !route) quietly(() => watchDirect(this, options, found));
     if (listener && seesListener && !isLive(listener)) { // another user may have its port by now
       const lookup = (name, hints, done) => process.nextTick(done, refusal(LOOPBACK, listener.port));
@@ -343,7 +320,6 @@ function patchNet(net) {
     return this;
   };
 
-  if (runs.some((run) => run.flags)) watchWrites(net);
   undiciChannel = require('diagnostics_channel').channel('undici:client:beforeConnect');
   undiciChannel.subscribe((message) => quietly(() => {
     isUndiciConnecting = true;
@@ -424,27 +400,6 @@ function ask(socket, route, check, isNeeded, done) {
   });
 }
 
-function noteConnection(socket, run) {
-  if (run && run.flags) elsewhere.delete(socket);
-  else elsewhere.add(socket);
-}
-
-// A TLS socket on top of another one writes past it.
-function watchWrites(net) {
-  const write = net.Socket.prototype._writeGeneric;
-
-  if (!write) setFlag(UNOBSERVABLE);
-  net.Socket.prototype._writeGeneric = function (...args) {
-    if (elsewhere.has(this) || elsewhere.has(this._parent)) setFlag(SENT_ELSEWHERE);
-    return write.apply(this, args);
-  };
-}
-
-// An HTTP/2 session writes past its socket.
-function patchHttp2(http2) {
-  if (runs.some((run) => run.flags)) changeArguments(http2, 'connect', () => setFlag(UNOBSERVABLE));
-}
-
 function connectRequest(route, header) {
   const addresses = route.addresses ? `Counterfoil-Address: ${route.addresses.join(',')}\r\n` : '';
   return `CONNECT ${route.target} HTTP/1.1\r\n${authorizationOf(route.run)}${addresses}${header}\r\n\r\n`;
@@ -520,7 +475,6 @@ function moveToListener(socket, run, then) {
     spare.destroy();
     handle.setNoDelay(true);
     if (handle.reading) handle.readStart();
-    noteConnection(socket, run);
     return then();
   });
 }

@@ -14,7 +14,7 @@ import sys
 NAME = 'usercustomize' if __name__ == 'usercustomize' else 'sitecustomize'
 DIRECTORY = os.path.dirname(os.path.abspath(__file__))
 # Each imports only earlier ones.
-MODULES = ('patching', 'hosts', 'variables', 'children', 'bundles', 'elsewhere', 'clients', 'sockets', 'resolvers',
+MODULES = ('patching', 'hosts', 'variables', 'children', 'bundles', 'clients', 'sockets', 'resolvers',
            'tunnels', 'deferred', 'connections', 'trust', 'event_loops', '__init__')
 IMPORTLIB = sys.modules.get('_frozen_importlib_external')  # importlib.machinery, without the cost of importing it
 

@@ -56,7 +56,6 @@ struct interception {
 	struct run_report *report;
 	struct run_history *history;
 	struct run_coverage *coverage;
-	uint64_t server;  /* the wrapped MCP server that opened it; or 0 */
 	bool has_request; /* until then it counts in report->connecting */
 	void (*on_first_request)(const struct interception *interception);
 };

@@ -2,7 +2,6 @@
 #include "mcp/service.h"
 
 #include "mcp/session/intercepted.h"
-#include "proxy/server_link.h"
 
 #include <stdlib.h>
 
@@ -56,7 +55,6 @@ void mcp_service_init(struct mcp_service *service, struct attach_listener *liste
 
 void mcp_service_start(struct mcp_service *service, const struct attach_listener *listener)
 {
-	server_link_delete_all(listener->hub.data);
 	atomic_store(&service->hub.version, listener->version);
 	atomic_store(&service->hub.console, listener->admin->near_url);
 	mcp_dispatch_start(&service->dispatch);

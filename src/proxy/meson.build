@@ -1,4 +1,4 @@
-sources += files('egress.c', 'server_link.c')
+sources += files('egress.c')
 
 subdir('process')
 subdir('gateway')

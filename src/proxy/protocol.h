@@ -102,7 +102,6 @@ struct run_handover {
 	struct run_target target; /* with its port */
 	bool is_https;		  /* the scheme of the URL that the client asked for */
 	bool is_tunnel;		  /* after CONNECT; otherwise a single request in absolute form */
-	uint64_t server;	  /* see proxy/server_link.h; or 0 */
 	enum run_purpose purpose;
 	char addresses[ADDRESSES_TEXT_SIZE]; /* that the client chose; or empty */
 	bool uses_name;			     /* the gateway does not connect to them */

@@ -68,7 +68,6 @@ fuzz_targets = [
   'proxy/proxy_listener',
   'proxy/proxy_request',
   'proxy/remote_setup',
-  'proxy/server_link',
   'store/backup_name',
   'store/index_run',
   'store/search_hints',

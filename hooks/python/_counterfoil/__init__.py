@@ -12,8 +12,7 @@ from .bundles import patch_botocore, patch_pip, patch_requests
 from .children import patch_fork_exec, patch_os
 from .clients import patch_aiohttp, patch_httpcore, patch_urlopen
 from .connections import patch_socket
-from .event_loops import (patch_aiodns, patch_anyio, patch_asyncio, patch_gevent, patch_gevent_ssl, patch_trio,
-                          patch_uvloop)
+from .event_loops import patch_aiodns, patch_anyio, patch_asyncio, patch_gevent, patch_trio, patch_uvloop
 from .hosts import DESCRIPTION, Run, runs
 from .resolvers import patch_resolver
 from .trust import patch_pyopenssl, patch_ssl
@@ -29,7 +28,7 @@ PATCHES: dict[str, Callable[[Any], None]] = {
     'urllib.request': patch_urlopen, 'pycurl': show_listener, 'curl_cffi': show_listener,
     'httpcore': patch_httpcore, 'aiohttp.connector': patch_aiohttp, 'aiohttp.resolver': patch_aiodns,
     'asyncio.sslproto': patch_asyncio, 'anyio.streams.tls': patch_anyio, 'trio': patch_trio, 'uvloop': patch_uvloop,
-    'gevent._socket3': patch_gevent, 'gevent.ssl': patch_gevent_ssl, 'gevent._socketcommon': patch_resolver,
+    'gevent._socket3': patch_gevent, 'gevent._socketcommon': patch_resolver,
     'eventlet.support.greendns': patch_resolver,
     'requests.sessions': patch_requests, 'pip._vendor.requests.sessions': patch_requests,
     'pip._internal.configuration': patch_pip, 'botocore.configprovider': patch_botocore,

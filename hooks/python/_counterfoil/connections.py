@@ -6,7 +6,6 @@ import sys
 
 from .clients import SOCKS, Origin, find_origin, is_port_check, read_proxy_request, tunnelled
 from .deferred import CLIENT_HELLO, decide, defer, is_web
-from .elsewhere import watch_sends
 from .hosts import LOOPBACK, Run, find_run, is_address, name_of, report_contact, report_direct, runs
 from .patching import put
 from .resolvers import look_up, own_addresses, patch_resolver, stands_for
@@ -175,10 +174,8 @@ def patch_socket_class(owner: Any) -> None:
 
     put(owner, 'connect', connect)
     put(owner, 'connect_ex', connect_ex)
-    watch_sends(owner, 'send', 'sendall', 'sendmsg')
 
 
 def patch_socket(socket: Any) -> None:
     patch_socket_class(socket.socket)
-    watch_sends(socket.socket, 'sendfile')
     patch_resolver(socket)

@@ -6,7 +6,6 @@ import sys
 from .children import child_environment
 from .connections import asked, divert, patch_socket_class, start_tls
 from .deferred import decide
-from .elsewhere import note_native_connection, watch_sends
 from .hosts import is_address, name_of, runs
 from .patching import before, put
 from .resolvers import is_watched
@@ -72,10 +71,6 @@ def patch_gevent(module: Any) -> None:
     patch_socket_class(module._wrefsocket)
 
 
-def patch_gevent_ssl(module: Any) -> None:
-    watch_sends(module.SSLSocket, 'send', 'write')
-
-
 def patch_uvloop(uvloop: Any) -> None:
     import asyncio
     import socket
@@ -99,7 +94,6 @@ def patch_uvloop(uvloop: Any) -> None:
         if context:
             start_tls(named.get('sock'), context, tls_name, True)
         decide(named.get('sock'), b'')
-        note_native_connection(host, port, named.get('sock'))
         return await create(self, protocol_factory, host, port, **named)
 
     async def sock_connect(self: Any, sock: Any, address: Any) -> None:

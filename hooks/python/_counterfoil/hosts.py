@@ -27,13 +27,6 @@ class Run:
         self.last_update = b''
         self.url = 'http://counterfoil:%s@%s:%s' % (self.secret, LOOPBACK, port)
         self.knows_clients = ' client=1' in entry
-        self.flags = ''  # in a wrapped MCP server, its file
-        secret, _, server = self.secret.partition('.')
-        if server:
-            data = os.fsdecode(bytes.fromhex(entry.partition(' data=')[2].partition(' ')[0]))
-            self.flags = '%s/mcp-flags-%s' % (data, server)
-            if not posix.access(self.flags, os.W_OK):  # it could not report its other traffic
-                self.secret, self.flags = secret, ''
 
     def set_lists(self, hosts: str, ca: str) -> None:
         self.hosts = {(each.rpartition(':')[0], int(each.rpartition(':')[2])) for each in hosts.split(',') if each}

@@ -6,7 +6,6 @@ import sys
 
 from .connections import start_tls
 from .deferred import CLIENT_HELLO, decide
-from .elsewhere import watch_sends
 from .hosts import name_of, runs
 from .patching import before, put
 from .tunnels import OWN_CERTIFICATE, OWN_ROOTS
@@ -70,7 +69,6 @@ def patch_ssl(ssl: Any) -> None:
     before(ssl.SSLContext, 'set_default_verify_paths', load_defaults)
     before(ssl.SSLContext, 'load_cert_chain', mark_certificate)
     put(ssl.SSLContext, 'load_verify_locations', load_verify_locations)
-    watch_sends(ssl.SSLSocket, 'send', 'write')
 
 
 def patch_pyopenssl(module: Any) -> None:
@@ -84,4 +82,3 @@ def patch_pyopenssl(module: Any) -> None:
     before(module.Connection, 'set_connect_state', trust)
     for method in ('use_certificate', 'use_certificate_file', 'use_certificate_chain_file'):
         before(module.Context, method, mark_certificate)
-    watch_sends(module.Connection, 'send', 'sendall')

@@ -152,7 +152,7 @@ static bool has_room_for_stream(const struct arrival *it)
 /* Looking like MCP must not widen what an API key may do. */
 static void pass(struct arrival *it, bool may_list_tools)
 {
-	enum mcp_list_use list = it->run->server ? MCP_LIST_LEARNED : MCP_LIST_EXTENDED;
+	enum mcp_list_use list = MCP_LIST_EXTENDED;
 
 	if (!may_list_tools)
 		list = it->limits_version ? MCP_LIST_VERSIONS : MCP_LIST_IGNORED;
@@ -319,14 +319,11 @@ static bool check_rules(struct arrival *it, bool is_supported)
 	return false;
 }
 
-/*
- * A wrapped bridge's request is part of a call that is already protected. An idempotency key
- * protects an unsupported one.
- */
+/* An idempotency key protects an unsupported call. */
 static bool is_http_write(const struct arrival *it, bool is_supported)
 {
 	return !it->has_rules && !it->declared && !mcp_only_records(it->call.session) &&
-	       (it->run->server || (it->call.has_header_key && !is_supported));
+	       it->call.has_header_key && !is_supported;
 }
 
 static bool route_message(struct arrival *it)

@@ -8,7 +8,6 @@
 
 #include "mcp/process/scope.h"
 #include "proxy/process/wrappers.h"
-#include "proxy/server_link.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -20,7 +19,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { COPY_SIZE = 64 * 1024, ENVIRONMENT_MEMORY = 8 * 1024 * 1024 };
+enum { COPY_SIZE = 64 * 1024 };
 
 /* After a failed call. The host's descriptors may be non-blocking. */
 static bool may_retry(int fd, short event)
@@ -137,16 +136,6 @@ void mcp_wrap_prepare(struct attach_client *attach, char *const *command)
 		mcp_scope_identify(command, &attach->hello);
 }
 
-static void link_server(const struct attach_client *attach, int input_fd)
-{
-	static struct arena mem;
-	uint64_t id = server_link_id(input_fd);
-
-	arena_init(&mem, ENVIRONMENT_MEMORY);
-	server_link_create(attach->data, id);
-	server_link_environment(environ, attach->data, id, &mem);
-}
-
 enum attach_status mcp_wrap(struct attach_client *attach, char *const *command,
 			    struct mcp_companion *companion)
 {
@@ -165,10 +154,8 @@ enum attach_status mcp_wrap(struct attach_client *attach, char *const *command,
 		return status;
 	wrappers_announce(attach);
 	if (command) {
-		pid_t pid;
+		pid_t pid = fork();
 
-		link_server(attach, ours[MCP_TO_SERVER]);
-		pid = fork();
 		if (pid < 0)
 			return cannot_start(attach, errno);
 		if (pid == 0) {

@@ -44,7 +44,7 @@ static bool set_server(struct central_tunnel *it, int fd)
 static void relay(struct central_tunnel *it, const struct tunnel *tunnel)
 {
 	const struct relay_notice notice = {
-		.flags_fd = -1, .piece = PIECE, .idle_ms = it->idle_ms, .activity = &it->activity};
+		.piece = PIECE, .idle_ms = it->idle_ms, .activity = &it->activity};
 	curl_socket_t server = -1;
 
 	curl_easy_getinfo(tunnel->server, CURLINFO_ACTIVESOCKET, &server);

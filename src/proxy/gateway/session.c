@@ -461,7 +461,6 @@ struct run_connection *run_connection_new(struct run_session *session,
 		.report = &session->shared->report,
 		.history = &session->history,
 		.coverage = &session->shared->coverage,
-		.server = handover->server,
 		.on_first_request = on_first_request,
 	};
 	atomic_fetch_add(&session->shared->report.connecting, 1);

@@ -8,7 +8,6 @@
 
 #include "proxy/egress.h"
 #include "proxy/process/roots.h"
-#include "proxy/server_link.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -316,30 +315,6 @@ char *const *environment_adapt_command(struct environment *environment, char *co
 	return longer;
 }
 
-/* Two runs with the same digest protect the same writes in the same way. */
-static int64_t rules_digest(const struct link *link)
-{
-	const struct run_shared *shared = link->shared;
-	struct hasher hasher;
-
-	hasher_init(&hasher);
-	for (size_t i = 0; i < shared->target_count; i++) {
-		hasher_add_part(&hasher, str_from(shared->targets[i].host.name));
-		hasher_add_number(&hasher, shared->targets[i].host.port);
-		hasher_add_part(&hasher, str_from(shared->targets[i].profile));
-	}
-	hasher_add_part(&hasher, str_from(link->attach.hello.config));
-	return hasher_end_number(&hasher);
-}
-
-static void describe_for_wrappers(const struct proxy_listener *listener, struct buf *out)
-{
-	buf_append_str(out, STR(" data="));
-	for (const char *at = listener->data; *at; at++)
-		buf_printf(out, "%02x", (unsigned char)*at);
-	buf_printf(out, " rules=%llx client=1", (unsigned long long)rules_digest(listener->link));
-}
-
 /* Without hooks, the command still has the proxy variables. */
 static bool put_hooks(struct environment *environment, const struct proxy_listener *listener,
 		      struct str ca_pem)
@@ -354,7 +329,7 @@ static bool put_hooks(struct environment *environment, const struct proxy_listen
 	}
 	buf_init(&entry, ENVIRONMENT_MEMORY);
 	hooks_describe(hooks, listener->link->shared, listener->secret, ca_pem, &entry);
-	describe_for_wrappers(listener, &entry);
+	buf_append_str(&entry, STR(" client=1"));
 	hooks->has_updates = listener->remote != NULL;
 	if (hooks->has_updates)
 		buf_append_str(&entry, STR(" updates=1"));
@@ -416,7 +391,6 @@ bool environment_build(struct environment *environment, const struct proxy_liste
 	const char *data = listener->data;
 	const struct run_shared *shared = listener->link->shared;
 	size_t count = 0;
-	bool is_done;
 
 	while (environ[count])
 		count++;
@@ -428,18 +402,14 @@ bool environment_build(struct environment *environment, const struct proxy_liste
 	if (!environment->variables)
 		return false;
 	memcpy(environment->variables, environ, count * sizeof(char *));
-	is_done = put_proxy(environment, shared, listener->url) &&
-		  put(environment, "COUNTERFOIL_RUN", str_from(shared->id)) &&
-		  (listener->remote
-			   ? put(environment, REMOTE_VARIABLE, str_from(listener->remote->url))
-			   : put(environment, "COUNTERFOIL_DATA", str_from(data))) &&
-		  put_path(environment) && put_hooks(environment, listener, ca_pem) &&
-		  make_directory(environment, shared->id) && put_roots(environment, ca_pem) &&
-		  put_wget(environment);
-	if (is_done)
-		server_link_environment(environment->variables, data, server_link_id(STDIN_FILENO),
-					&environment->mem);
-	return is_done;
+	return put_proxy(environment, shared, listener->url) &&
+	       put(environment, "COUNTERFOIL_RUN", str_from(shared->id)) &&
+	       (listener->remote
+			? put(environment, REMOTE_VARIABLE, str_from(listener->remote->url))
+			: put(environment, "COUNTERFOIL_DATA", str_from(data))) &&
+	       put_path(environment) && put_hooks(environment, listener, ca_pem) &&
+	       make_directory(environment, shared->id) && put_roots(environment, ca_pem) &&
+	       put_wget(environment);
 }
 
 /* Their listeners refuse the named hosts. Their CA files stay while this descendant lives. */

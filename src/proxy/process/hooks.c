@@ -41,7 +41,6 @@ static const char *const hook_files[] = {
 	"_counterfoil/clients.py",
 	"_counterfoil/connections.py",
 	"_counterfoil/deferred.py",
-	"_counterfoil/elsewhere.py",
 	"_counterfoil/event_loops.py",
 	"_counterfoil/hosts.py",
 	"_counterfoil/patching.py",

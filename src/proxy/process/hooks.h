@@ -13,17 +13,12 @@
  *   PIPE    the path of a FIFO
  *   HOSTS   NAME:PORT entries, separated by commas; empty without hosts
  *   CA      the run's CA certificate, DER in base64 on one line; empty without hosts
- *   data=   the data directory, in hexadecimal
- *   rules=  a digest of what the run intercepts, and how
  *   client= 1 if the listener understands what "Clients" describes
  *   updates= 1 if HOSTS and CA can change, as with --gateway
  *
  * Updates. Such a run keeps its current HOSTS and CA in the file PIPE.updates, which a hook reads
  * for each new connection. There, CA is a list, separated by commas. Both lists only grow. While
  * the file is missing, the last values apply.
- *
- * Wrapped servers. In an MCP server, SECRET ends in `.ID`. Before such a process sends bytes to
- * anything but the listeners of those runs, its hook sets a flag; see proxy/server_link.h.
  *
  * Hosts. The port follows the last colon, and 0 stands for every port. NAME is in lower case,
  * without brackets or a final dot, and an address is as inet_ntop() writes it. A hook compares the

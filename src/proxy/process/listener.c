@@ -10,7 +10,6 @@
 #include "proxy/process/relay.h"
 #include "proxy/process/tls_records.h"
 #include "proxy/process/tunnel.h"
-#include "proxy/server_link.h"
 
 #include <errno.h>
 #include <netinet/in.h>
@@ -38,7 +37,6 @@ struct client {
 	struct proxy_listener *listener;
 	int fd;
 	struct proxy_request request;
-	uint64_t server; /* the wrapped server that it belongs to; or 0 */
 	char head[PROXY_HEAD_MAX];
 };
 
@@ -120,31 +118,14 @@ static bool read_request(struct client *client)
 	return r == 0;
 }
 
-/* What follows the secret is nothing, or the Base64 of `.ID`. */
-static bool read_server(struct str encoded, uint64_t *out)
-{
-	char text[32];
-	size_t len;
-
-	*out = 0;
-	return !encoded.len ||
-	       (sodium_base642bin((unsigned char *)text, sizeof(text), encoded.at, encoded.len,
-				  NULL, &len, NULL, sodium_base64_VARIANT_ORIGINAL) == 0 &&
-		len > 1 && text[0] == '.' &&
-		str_to_u64(str_of(text + 1, len - 1), UINT64_MAX, out));
-}
-
 static bool has_secret(struct client *client)
 {
-	_Static_assert((sizeof(USER ":") - 1 + 2 * (size_t)PROXY_SECRET_BYTES) % 3 == 0,
-		       "the encoded secret has no padding");
 	struct str value = client->request.authorization;
 	struct str given = str_trim(str_from_index(value, strlen("Basic ")));
 	const char *wanted = client->listener->credentials;
 
-	return str_starts_with_nocase(value, STR("Basic ")) && given.len >= strlen(wanted) &&
-	       sodium_memcmp(given.at, wanted, strlen(wanted)) == 0 &&
-	       read_server(str_from_index(given, strlen(wanted)), &client->server);
+	return str_starts_with_nocase(value, STR("Basic ")) && given.len == strlen(wanted) &&
+	       sodium_memcmp(given.at, wanted, strlen(wanted)) == 0;
 }
 
 /* Takes the head from the socket. After CONNECT, what follows belongs to the tunnel. */
@@ -165,12 +146,9 @@ static void relay(struct client *client, enum report_kind direct)
 	char detail[HOST_TEXT_SIZE + 256], host[HOST_TEXT_SIZE];
 	struct tunnel tunnel;
 	const char *why;
-	int flags = client->server ? server_link_open(client->listener->data, client->server) : -1;
-	const struct relay_notice notice = {flags, &link->shared->report, direct};
+	const struct relay_notice notice = {&link->shared->report, direct};
 	bool is_named = direct != REPORT_NONE;
 
-	if (client->server && flags < 0 && errno != ENOENT)
-		return; /* the gateway would not learn of these bytes */
 	if (!is_named)
 		contacts_add(&client->listener->contacts, &client->request.host);
 	why = tunnel_open(&tunnel, &client->request, &link->shared->egress, link->roots_path);
@@ -186,8 +164,6 @@ static void relay(struct client *client, enum report_kind direct)
 			  tunnel.is_to_proxy ? tunnel.proxy_lines.at : NULL, &notice);
 	}
 	tunnel_close(&tunnel);
-	if (flags >= 0)
-		close(flags);
 }
 
 /* Waits for the tunnel's first bytes, and takes the one that a hook may send ahead of them. */
@@ -243,8 +219,7 @@ static void intercept(struct client *client, const struct run_target *target)
 	struct proxy_listener *listener = client->listener;
 	struct run_handover handover = {.target = *target,
 					.is_https = client->request.is_https,
-					.is_tunnel = client->request.is_connect,
-					.server = client->server};
+					.is_tunnel = client->request.is_connect};
 	struct attach_reply reply;
 	bool is_done;
 
@@ -283,10 +258,8 @@ static void relay_remote(struct client *client, const struct run_target *target)
 	const struct proxy_request *request = &client->request;
 	struct remote *remote = listener->remote;
 	bool is_intercepted = remote->is_intercepted[target - shared->targets];
-	const struct relay_notice notice = {.flags_fd = -1,
-					    .is_to_gateway = true,
-					    .used_count =
-						    is_intercepted ? &remote->used_count : NULL};
+	const struct relay_notice notice = {
+		.is_to_gateway = true, .used_count = is_intercepted ? &remote->used_count : NULL};
 	char why[REMOTE_WHY_SIZE] =
 		"the run has ended; start the command under a new counterfoil run";
 	char lines[REMOTE_LINES_SIZE];

@@ -12,7 +12,6 @@
 
 #include "base/env.h"
 #include "proxy/process/tls_records.h"
-#include "proxy/server_link.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -120,7 +119,6 @@ static bool write_server(struct relay *relay)
 	size_t n = 0;
 	CURLcode code;
 
-	server_link_set(relay->notice.flags_fd, SERVER_SENT_ELSEWHERE);
 	if (relay->notice.used_count)
 		++*relay->notice.used_count;
 	relay->notice.used_count = NULL;

@@ -22,7 +22,6 @@ struct relay_activity {
 
 /* Where a relay records that its client has sent something. */
 struct relay_notice {
-	int flags_fd; /* the file of the wrapped server that the client belongs to; or -1 */
 	struct run_report *report;
 	enum report_kind direct; /* why a named host is relayed; or REPORT_NONE */
 	size_t piece; /* the most bytes that it reads at once; 0: enough for a fast download */

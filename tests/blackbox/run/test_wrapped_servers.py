@@ -123,14 +123,6 @@ def test_each_missing_variable_is_restored(shell, api):
     assert text(client.call(url=api.url + '/x')) == '201' and len(operations(shell)) == 2
 
 
-@pytest.mark.parametrize('way', ['options', 'run outside'])
-def test_servers_loopback_traffic_passes_the_listener(shell, way):
-    """Otherwise a failed call that wrote to a local service could run again."""
-    client = start(shell, way, *HOST, server=(sys.executable, '-I', POSTING[1]), NO_PROXY='own.test')
-    environment = client.request('ping')['environment']
-    assert environment['NO_PROXY'] == environment['no_proxy'] == 'own.test'
-
-
 def lose(shell, client, api, path):
     """Completes a call whose result reaches no client."""
     hold = Hold()
