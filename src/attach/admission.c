@@ -101,10 +101,12 @@ static bool admit(struct attach_listener *listener, struct attach_guest *guest,
 	const char *why;
 
 	if (guest->hello.protocol != ATTACH_PROTOCOL) {
-		attach_reply_set(reply, ATTACH_MISCONFIGURED,
-				 "the running gateway is of release %s, and cannot serve this older "
-				 "program; upgrade it, and for an MCP host run `counterfoil mcp "
-				 "install`", listener->version);
+		attach_reply_set(
+			reply, ATTACH_MISCONFIGURED,
+			"the running gateway is of release %s, and cannot serve this older "
+			"program; upgrade it, and for an MCP host run `counterfoil mcp "
+			"install`",
+			listener->version);
 		return false;
 	}
 	if ((guest->hello.purpose == ATTACH_RUN || attach_is_session(&guest->hello)) &&

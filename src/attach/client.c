@@ -13,9 +13,9 @@
 #include "base/env.h"
 #include "base/exec.h"
 #include "base/file_owner.h"
-#include "json/json.h"
 #include "store/directory.h"
 #include "store/owner.h"
+#include "json/json.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -183,9 +183,8 @@ int attach_call(const struct sockaddr_un *address, const struct attach_hello *he
 {
 	int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 
-	if (fd < 0 ||
-	    (connect(fd, (const struct sockaddr *)address, sizeof(*address)) == 0 &&
-	     hello_send(fd, hello, pipes) && attach_reply_receive(fd, ATTACH_MS, out)))
+	if (fd < 0 || (connect(fd, (const struct sockaddr *)address, sizeof(*address)) == 0 &&
+		       hello_send(fd, hello, pipes) && attach_reply_receive(fd, ATTACH_MS, out)))
 		return fd;
 	close(fd);
 	return -1;

@@ -78,7 +78,7 @@ struct attach_hello {
 	bool is_nameless;  /* `name` is a digest of the whole command */
 	bool is_installed; /* by `mcp install`, so a host may start it in any project */
 	int64_t scope, directory, server; /* digests; see mcp/process/scope.h */
-	int64_t command, destination; /* digests of the command and variables, without secrets */
+	int64_t command, destination;  /* digests of the command and variables, without secrets */
 	char directory_path[PATH_MAX]; /* the project that `directory` stands for */
 	struct attach_server identity;
 	struct attach_sources sources;
@@ -107,8 +107,8 @@ struct attach_reply {
 	char version[ATTACH_VERSION_SIZE];
 
 	/* Only if the protocol is this program's */
-	bool needs_restart; /* a gateway that this command started would accept the hello */
-	char warnings[4096];			     /* lines to show before the command starts */
+	bool needs_restart;  /* a gateway that this command started would accept the hello */
+	char warnings[4096]; /* lines to show before the command starts */
 	bool has_sessions, is_writing, is_recording; /* the gateway, for any of its commands */
 	bool has_queued, has_unknown;		     /* operations in its store */
 };

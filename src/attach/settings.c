@@ -44,8 +44,7 @@ static struct str server_to_add(const struct attach_hello *hello)
 static const char *prepare_serve(struct gate *gate, const struct attach_hello *hello)
 {
 	struct str server = server_to_add(hello);
-	bool wants_reload =
-		hello->config[0] || (hello->purpose == ATTACH_RUN && gate->config_file);
+	bool wants_reload = hello->config[0] || (hello->purpose == ATTACH_RUN && gate->config_file);
 
 	if (hello->config[0] && !runs_with(gate, hello->config))
 		return "was not started with this configuration file; omit --config to use its own";
@@ -175,8 +174,7 @@ void attach_settings_remember(const struct attach_listener *listener,
 	int fd;
 
 	if (!listener->gate->overrides.is_background ||
-	    !(attach_is_session(hello) || hello->purpose == ATTACH_RUN) ||
-	    !hello->config[0])
+	    !(attach_is_session(hello) || hello->purpose == ATTACH_RUN) || !hello->config[0])
 		return;
 	/* The remembered --upstream keeps another API from getting this one's stored results. */
 	attach_background_config(listener->hub.data, &last);

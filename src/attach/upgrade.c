@@ -100,10 +100,11 @@ static void refuse(const struct upgrade *upgrade, const struct attach_reply *gat
 	const char *release = gateway->protocol ? gateway->version : "0.3.0 or earlier";
 
 	if (attach_is_background(upgrade->directory))
-		attach_reply_set(&attach->reply, ATTACH_MISCONFIGURED,
-				 "a gateway of the older release %s is in use; end its runs and MCP "
-				 "servers, then run `counterfoil stop --data %s`",
-				 release, SHELL_WORD(attach->data));
+		attach_reply_set(
+			&attach->reply, ATTACH_MISCONFIGURED,
+			"a gateway of the older release %s is in use; end its runs and MCP "
+			"servers, then run `counterfoil stop --data %s`",
+			release, SHELL_WORD(attach->data));
 	else
 		attach_reply_set(&attach->reply, ATTACH_MISCONFIGURED,
 				 "counterfoil serve in %s is of the older release %s; restart it "
@@ -159,8 +160,7 @@ bool upgrade_try_attach(struct upgrade *upgrade)
 		return false;
 	if (is_older(&gateway, &attach->hello))
 		return take_turn(upgrade) && ask(upgrade, ATTACH_PING, &gateway) &&
-		       is_older(&gateway, &attach->hello) &&
-		       attach_to_older(upgrade, &gateway);
+		       is_older(&gateway, &attach->hello) && attach_to_older(upgrade, &gateway);
 	if (!send_hello(upgrade))
 		return false;
 	if (attach->reply.status == ATTACH_OK && attach->reply.text[0] && attach->notify)

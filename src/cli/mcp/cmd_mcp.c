@@ -367,7 +367,7 @@ static void add_row(const struct settings *settings, struct str name, struct mcp
 		kind.reason =
 			settings->protects_keyed
 				? "it has no action, so every call without an idempotency key runs"
-				: "it is not named, so every call runs";
+				: "it has no action, so every call runs";
 	}
 	table_add(table, (struct str[]){name, str_from(label), str_from(kind.reason)});
 }

@@ -18,7 +18,6 @@
 #include "cli/serve/mcp_config.h"
 #include "cli/serve/run_targets.h"
 #include "config/mcp.h"
-#include "config/version.h"
 #include "core/name_words.h"
 #include "mcp/install/host_file.h"
 #include "mcp/install/rewrite.h"
@@ -46,7 +45,8 @@ static const struct command_option options[] = {
 	 .is_list = true},
 	{"--config", "FILE",
 	 "start every server with this file, which declares\n"
-	 "the writes; without it, they follow version 1"},
+	 "the writes; without it, only refresh the entries\n"
+	 "that have a file"},
 	{"--profile", "NAME",
 	 "intercept the servers' requests to an API and apply\n"
 	 "its profile; give a self-hosted one as NAME=HOST",
@@ -70,16 +70,11 @@ struct installer {
 	unsigned servers[REWRITE_STATUSES];
 	unsigned files, changed_files, failures;
 	bool has_hosts[COMMAND_VALUES_MAX]; /* for each of rewrite.servers */
-	struct host_remote remote;
+	bool has_wrapper;		    /* that an earlier mcp install wrote */
 	struct install_coverage coverage;
 	unsigned file_without_rule, without_rule; /* among REWRITE_PROTECTED */
 	struct uninstall_remains remains;
 };
-
-static bool has_version_2(const struct installer *installer)
-{
-	return installer->coverage.settings && settings_is_version_2(installer->coverage.settings);
-}
 
 static const char *keeps_remote(void *owner, const struct rewrite_entry *entry)
 {
@@ -160,9 +155,7 @@ static void report(void *owner, const struct rewrite_entry *entry)
 	if (entry->has_hosts)
 		report_hosts(installer, entry->name);
 	buf_append_byte(out, '\n');
-	if (entry->status == REWRITE_REMOTE && installer->rewrite.program &&
-	    !has_version_2(installer))
-		host_remote_add(&installer->remote, entry, out);
+	installer->has_wrapper |= entry->is_installed;
 	if (installer->rewrite.program)
 		is_amiss |= report_rules(installer, entry);
 	if (installer->offer && !is_amiss) /* mcp init has said the rest */
@@ -277,10 +270,6 @@ static int handle_found_files(struct installer *installer, bool asks)
 
 static void advise_on_remote(const struct installer *installer, unsigned count)
 {
-	if (!has_version_2(installer)) {
-		host_remote_advise(&installer->remote, count);
-		return;
-	}
 	if (count > installer->under_run)
 		printf("  %u remote, not protected: mcp init writes the actions that convert one.\n"
 		       "    If it cannot be converted, declare it as an upstream "
@@ -295,7 +284,9 @@ static void print_coverage(const struct installer *installer, bool is_dry_run)
 {
 	unsigned protected = installer->servers[REWRITE_PROTECTED];
 	unsigned remote = installer->servers[REWRITE_REMOTE];
-	unsigned other = installer->servers[REWRITE_UNPROTECTED], all = protected + remote + other;
+	unsigned other = installer->servers[REWRITE_UNPROTECTED];
+	unsigned no_file = installer->servers[REWRITE_NO_FILE];
+	unsigned all = protected + remote + other + no_file;
 
 	if (installer->changed_files && !installer->offer)
 		puts("If the host allows only listed server commands, add the new command lines.");
@@ -308,7 +299,12 @@ static void print_coverage(const struct installer *installer, bool is_dry_run)
 		host_print("  %u wrapped without a rule: if a tool must not repeat, mcp init "
 			   "prints its action",
 			   installer->without_rule);
-	if (remote)
+	if (no_file)
+		printf("  %u without a file: %s\n", no_file,
+		       host_is_file(LOCAL_FILE) ? "add --config " LOCAL_FILE
+						  ", or run counterfoil mcp init"
+						: "run counterfoil mcp init");
+	if (remote && installer->rewrite.config)
 		advise_on_remote(installer, remote);
 	if (remote && installer->rewrite.hosts && installer->rewrite.hosts[0])
 		puts("    This command's --profile and --host cannot apply to a remote server.");
@@ -349,7 +345,7 @@ static int handle_files(const struct command_call *call, const struct install_of
 	installer.coverage.settings = settings;
 	installer.rewrite.is_file = host_is_file;
 	installer.rewrite.report = report;
-	installer.rewrite.keeps_remote = has_version_2(&installer) ? keeps_remote : NULL;
+	installer.rewrite.keeps_remote = keeps_remote;
 	installer.rewrite.owner = &installer;
 	for (size_t i = 0; i < call->operand_count; i++)
 		handle_file(&installer, NULL, call->operands[i]);
@@ -357,7 +353,7 @@ static int handle_files(const struct command_call *call, const struct install_of
 		status = handle_found_files(&installer, !is_dry_run && !call->options[OPTION_YES]);
 	if (status != EXIT_DONE)
 		return status;
-	if (rewrite.program && installer.servers[REWRITE_PROTECTED])
+	if (rewrite.program && (installer.servers[REWRITE_PROTECTED] || installer.has_wrapper))
 		update = stable_program_update(rewrite.program, is_dry_run);
 	installer.failures += update == STABLE_FAILED;
 	if (update == STABLE_COPIED && !is_dry_run && !installer.changed_files)
@@ -421,8 +417,10 @@ static int install_files(const struct command_call *call, const struct install_o
 	char program[PATH_MAX], data[MCP_CONFIG_DATA_SIZE];
 	struct attach_hello hello = {0};
 	size_t at = 0, count = 0;
-	struct rewrite rewrite = {
-		.program = program, .config = config ? hello.config : NULL, .approve = patterns};
+	struct rewrite rewrite = {.program = program,
+				  .config = config ? hello.config : NULL,
+				  .approve = patterns,
+				  .only_refreshes = !config};
 	struct hosts hosts = {0};
 	struct settings *settings = NULL;
 	bool is_utf8;
@@ -444,7 +442,7 @@ static int install_files(const struct command_call *call, const struct install_o
 		is_utf8 &= json_is_utf8(str_from(patterns[count++]));
 	if (!is_utf8)
 		return command_misused(call->command, "hosts need paths and patterns in UTF-8");
-	if (config && !offer && file_is_version_2(config, NULL))
+	if (config && !offer)
 		command_message("only the tools that %s declares as actions are protected", config);
 	if (config && mcp_config_load(config, &hello, &settings) != EXIT_DONE)
 		return EXIT_USAGE;

@@ -1,10 +1,9 @@
-/* Reads a host's file, and advises on its remote entries (see host_entries.h). */
+/* Reads a host's file, and prints what becomes of it (see host_entries.h). */
 #include "cli/mcp/host_entries.h"
 
 #include "base/line_wrap.h"
 #include "base/text_file.h"
 #include "cli/command.h"
-#include "config/hosts.h"
 #include "mcp/install/document.h"
 #include "mcp/install/host_file.h"
 #include "mcp/install/host_settings.h"
@@ -111,12 +110,8 @@ void host_print_listing(const char *host, const char *path, struct str listing)
 	host_print("%s%s%s%s", path, host ? " (" : "", host ? host : "", host ? ")" : "");
 	buf_init(&rows, 2 * (size_t)HOST_FILE_MAX);
 	listing = listing.len ? listing : STR("  no MCP servers\n");
-	while (listing.len && str_split(&listing, '\n', &line)) /* an entry to paste stays whole */
-		line_wrap(&rows, line,
-			  str_span(line, " ") > 2 && str_contains(line, STR("\""))
-				  ? 0
-				  : line_columns(stdout),
-			  str_span(line, " ") + 2);
+	while (listing.len && str_split(&listing, '\n', &line))
+		line_wrap(&rows, line, line_columns(stdout), str_span(line, " ") + 2);
 	fwrite(rows.at, 1, rows.len, stdout);
 	buf_fini(&rows);
 }
@@ -131,35 +126,4 @@ bool host_confirm(const char *verb, unsigned count, const char *noun)
 		fputc('\n', stderr);
 	answer[strcspn(answer, "\r\n")] = '\0';
 	return strcasecmp(answer, "y") == 0 || strcasecmp(answer, "yes") == 0;
-}
-
-void host_remote_add(struct host_remote *remote, const struct rewrite_entry *entry, struct buf *out)
-{
-	char text[HOST_TEXT_SIZE], option[2 * HOST_TEXT_SIZE], *all = remote->run_options;
-	struct str name = str_after(entry->url, STR("://"));
-	struct host host;
-
-	for (const char *end = "/?#"; *end; end++)
-		name.len = str_find(name, *end);
-	while (str_contains(name, STR("@")))
-		name = str_after(name, STR("@"));
-	rewrite_write_bridge(entry, out);
-	if (!host_read(name, &host)) {
-		buf_printf(out, "    For run, add this entry's --host yourself.\n");
-		return;
-	}
-	host_write(&host, 0, text);
-	snprintf(option, sizeof(option), text[0] == '[' ? "--host '%s' " : "--host %s ", text);
-	if (!strstr(all, option))
-		snprintf(all + strlen(all), sizeof(remote->run_options) - strlen(all), "%s",
-			 option);
-}
-
-void host_remote_advise(const struct host_remote *remote, unsigned count)
-{
-	printf("  %u remote: run counterfoil mcp init, or start the agent with\n    counterfoil "
-	       "run %s-- AGENT\n",
-	       count, remote->run_options[0] ? remote->run_options : "--host HOST ");
-	puts("    For a desktop host or HTTP+SSE, use the mcp-remote entries above.\n"
-	     "    Copy each <VALUE> from the old entry, and run this command again.");
 }

@@ -1,12 +1,15 @@
 /* Compares each entry with the file that its wrapper will use (see install_coverage.h). */
 #include "cli/mcp/install_coverage.h"
 
-#include "cli/local_gateway.h"
 #include "cli/mcp/host_entries.h"
 #include "cli/serve/mcp_config.h"
 #include "config/mcp.h"
+#include "config/version.h"
+#include "mcp/install/document.h"
 
 #include <stdlib.h>
+
+enum { OPTION_SIZE = 32 };
 
 /* Whether the entry will have --profile or --host. */
 static bool has_host_option(const struct rewrite *rewrite, const struct rewrite_entry *entry,
@@ -36,6 +39,21 @@ static bool has_rule(const struct settings *settings, const struct rewrite *rewr
 	       has_host_option(rewrite, entry, "--profile");
 }
 
+/* Only the user can have added one. */
+static bool has_removed_option(const struct rewrite_entry *entry)
+{
+	char name[OPTION_SIZE];
+
+	for (const struct document_node *item = entry->options; item != entry->options_end;
+	     item = item->next) {
+		snprintf(name, sizeof(name), "%.*s",
+			 STR_ARG(str_cut(item->text, str_find(item->text, '='))));
+		if (name[0] == '-' && version_replacement(name))
+			return true;
+	}
+	return false;
+}
+
 static const char *find_gap(const struct settings *settings, const struct rewrite *rewrite,
 			    const struct rewrite_entry *entry)
 {
@@ -60,16 +78,17 @@ const char *install_coverage_check(struct install_coverage *coverage, const stru
 		coverage->has_entry[server - given->mcp.servers] = true;
 	if (entry->status != REWRITE_PROTECTED)
 		return NULL;
+	if (has_removed_option(entry))
+		return "its wrapper has a removed option, so it does not start; see "
+		       "docs/guide/upgrade.md";
 	/* It serves the gateway's own tools, or is inside a shell's string. */
 	if (!entry->command && !entry->is_converted)
 		return entry->options ? NULL
 				      : "its wrapper's options cannot be read, so check it by hand";
 	if (given && !is_by_hand)
 		return find_gap(given, rewrite, entry);
-	if (!entry->config.len) {
-		coverage->without_file++;
-		return NULL;
-	}
+	if (!entry->config.len)
+		return "its wrapper has no file, so it does not start";
 	own = mcp_config_peek(entry->config.at, NULL);
 	gap = find_gap(own, rewrite, entry);
 	settings_free(own);
@@ -102,11 +121,4 @@ void install_coverage_print(const struct install_coverage *coverage, const char 
 		host_print("%s declares the server %s, but no entry above has that name.", config,
 			   server->name.at);
 	}
-	if (coverage->without_file)
-		printf("Without --config, %u %s version 1, which guesses retries.\n  %s\n",
-		       coverage->without_file,
-		       coverage->without_file == 1 ? "server follows" : "servers follow",
-		       host_is_file(LOCAL_FILE)
-			       ? "To use ./" LOCAL_FILE ", add --config " LOCAL_FILE "."
-			       : "To choose the tools to protect, run counterfoil mcp init.");
 }

@@ -13,7 +13,6 @@ enum { COVERAGE_SERVERS_MAX = 256 };
 struct install_coverage {
 	const struct settings *settings;      /* of --config; or NULL */
 	bool has_entry[COVERAGE_SERVERS_MAX]; /* for each of its servers */
-	unsigned without_file;		      /* wrapped entries */
 };
 
 /* Notes an entry. If it is wrapped but not protected, returns the reason; otherwise NULL. */
@@ -23,7 +22,7 @@ const char *install_coverage_check(struct install_coverage *coverage, const stru
 /* Warns if the rewrite gives the entry another file than the one that it uses. */
 void install_warn_of_replacement(const struct rewrite *rewrite, const struct rewrite_entry *entry);
 
-/* Names the declared servers that have no entry, and counts the entries that have no file. */
+/* Names the declared servers that have no entry. */
 void install_coverage_print(const struct install_coverage *coverage, const char *config);
 
 #endif

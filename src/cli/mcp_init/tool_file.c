@@ -10,6 +10,7 @@
 #include "cli/serve/mcp_config.h"
 #include "config/mcp.h"
 #include "config/settings/values.h"
+#include "config/version.h"
 #include "drill/command/snippet.h"
 
 #include <unistd.h>
@@ -168,7 +169,7 @@ static void print_additions(struct draft *draft, const struct found_server *serv
 	putchar('\n');
 	host_print("For %s, add this under `actions` in %s:", server->name.at, file);
 	printf("\n%.*s\n", STR_ARG(buf_str(&draft->actions)));
-	if (old && !settings_is_version_2(old))
+	if (!old && !file_is_version_2(file, NULL))
 		puts("That file needs version 2 first; see counterfoil config upgrade.");
 	if (!old || !settings_mcp_server(old, server->name))
 		printf("Also add `%s: {}` under `mcp_servers`.\n", server->name.at);

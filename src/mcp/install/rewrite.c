@@ -152,7 +152,7 @@ static void add_missing_options(struct editing *editing, const struct server *se
 		editing_add_string(editing, *word, ", ");
 }
 
-/* NULL unless it lists tools by name. An empty filter allows no tool that could be held. */
+/* NULL unless it lists tools by name. */
 static const struct document_node *tool_filter(const struct server *server, const char *key)
 {
 	const struct document_node *filter = document_member(server->table, str_from(key));
@@ -179,28 +179,10 @@ static const struct document_node *find_before(const struct document_node *filte
 	return found;
 }
 
-/* Wrapping adds the tool even to a filter that has it, because unwrapping always removes one. */
-static void extend_filters(struct editing *editing, const struct server *server, struct str name)
-{
-	char tool[CONFIRM_NAME_SIZE] = "";
-
-	confirm_name_derive(tool, name);
-	for (size_t i = 0; i < sizeof(filter_names) / sizeof(filter_names[0]); i++) {
-		const struct document_node *filter = tool_filter(server, filter_names[i]);
-
-		if (!filter || (server->is_installed && find_before(filter, tool)))
-			continue;
-		buf_append_str(&editing->texts, STR(", "));
-		editing_add_string(editing, tool, "");
-		editing_replace(editing, filter->last->end, filter->last->end);
-	}
-}
-
 static void wrap(struct editing *editing, const struct server *server, struct str name)
 {
 	const struct document_node *command = server->command, *args = server->args;
 
-	extend_filters(editing, server, name);
 	editing_add_string(editing, editing->rewrite->program, "");
 	if (args)
 		editing_replace(editing, command->begin, command->end);
@@ -236,11 +218,8 @@ static void remove_hosts(struct editing *editing, const struct server *server)
 /* Other options that the user added by hand stay. Returns whether anything changes. */
 static bool update(struct editing *editing, const struct server *server)
 {
-	const struct document_node *name = find_option(server, "--name", NULL);
 	size_t before = editing->edits.len;
 
-	if (name && !server->is_converted)
-		extend_filters(editing, server, name->text);
 	editing_set_string(editing, server->command, editing->rewrite->program);
 	editing_set_string(editing, find_option(server, "--config", NULL),
 			   editing->rewrite->config);
@@ -263,6 +242,7 @@ static bool has_added_args(const struct editing *editing, const struct server *s
 	       editing_is_separator(editing, command->end, args->key_begin);
 }
 
+/* Releases up to 0.10.0 appended a tool of their own to each filter. */
 static void restore_filters(struct editing *editing, const struct server *server, struct str name)
 {
 	char tool[CONFIRM_NAME_SIZE] = "";
@@ -483,20 +463,29 @@ static void install(struct editing *editing, struct server *server, struct rewri
 	struct arena *mem = editing->document->mem;
 	const char *conflict =
 		rewrite->host ? host_settings_conflict(rewrite->host, entry, mem) : NULL;
+	bool is_remote = !server->command && conversion_url(server->table);
 
 	if (server->is_installed && (conflict || runs_elsewhere(server->table))) {
 		entry->reason = conflict ? conflict
 					 : "it runs on another machine, where its wrapper may not "
 					   "start; run mcp uninstall, then install again";
 		server->is_installed = false;
+	} else if (server->is_installed && rewrite->only_refreshes && !entry->config.len) {
+		entry->reason = "its wrapper has no file, so it does not start";
+		entry->status = REWRITE_NO_FILE;
 	} else if (server->is_installed) {
 		entry->change = update(editing, server) ? REWRITE_UPDATED : REWRITE_KEPT;
 		entry->reason = "already wrapped";
-	} else if (!server->command && conversion_url(server->table) && rewrite->keeps_remote) {
+	} else if (is_remote && !rewrite->only_refreshes) {
 		install_remote(editing, server, entry, conflict);
 	} else if (conflict) {
 		entry->reason = conflict;
-	} else if (!entry->reason && !(entry->reason = obstacle(editing, server))) {
+	} else if (!is_remote && (entry->reason || (entry->reason = obstacle(editing, server)))) {
+		return;
+	} else if (rewrite->only_refreshes) {
+		entry->reason = "it has no file";
+		entry->status = REWRITE_NO_FILE;
+	} else {
 		wrap(editing, server, entry->server);
 		entry->change = REWRITE_WRAPPED;
 	}
@@ -526,8 +515,9 @@ static void visit_server(struct editing *editing, struct rewrite_entry entry)
 		uninstall(editing, &server, &entry);
 	entry.is_converted = server.is_converted;
 	entry.has_hosts = (server.is_installed || entry.change == REWRITE_WRAPPED) &&
-			  gets_hosts(rewrite, &server);
-	if (!server.is_installed && entry.reason && strcmp(entry.reason, RUNS_COUNTERFOIL) != 0)
+			  entry.status != REWRITE_NO_FILE && gets_hosts(rewrite, &server);
+	if (!server.is_installed && entry.status != REWRITE_NO_FILE && entry.reason &&
+	    strcmp(entry.reason, RUNS_COUNTERFOIL) != 0)
 		entry.status = url ? REWRITE_REMOTE : REWRITE_UNPROTECTED;
 	if (rewrite->host && host_settings_only_adjust(rewrite->host, &entry)) {
 		entry.status = REWRITE_NO_SERVER;

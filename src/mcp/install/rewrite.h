@@ -25,6 +25,7 @@ enum rewrite_status {
 	REWRITE_PROTECTED,
 	REWRITE_REMOTE,
 	REWRITE_UNPROTECTED,
+	REWRITE_NO_FILE,   /* see rewrite.only_refreshes */
 	REWRITE_NO_SERVER, /* it only has settings for another file's entry */
 	REWRITE_STATUSES
 };
@@ -63,10 +64,11 @@ struct rewrite {
 	const char *const *servers; /* the entries that get `hosts`, then NULL; NULL: all */
 	/*
 	 * Returns NULL to convert a remote entry, or else the reason to keep it. It must keep one
-	 * that comes with a reason. Without this function, none is converted.
+	 * that comes with a reason.
 	 */
 	const char *(*keeps_remote)(void *owner, const struct rewrite_entry *entry);
 	const struct host_settings *host; /* or NULL */
+	bool only_refreshes;		  /* the wrappers that have a --config, and wraps nothing */
 };
 
 enum { REWRITE_NO_LIST = 2, REWRITE_BROKEN }; /* beside DOCUMENT_INVALID */
@@ -90,9 +92,6 @@ const struct document_node *rewrite_next_option(const struct rewrite_entry *entr
 
 /* Any part of an HTTP URL but its host may be a secret, so only the usual paths are plain. */
 bool rewrite_url_is_plain(struct str url);
-
-/* Appends a stdio entry for a remote one, with <PLACEHOLDERS> for whatever may be a secret. */
-void rewrite_write_bridge(const struct rewrite_entry *entry, struct buf *out);
 
 /* Whether the entry's server is mcp-remote, as in such an entry. */
 bool rewrite_runs_bridge(const struct rewrite_entry *entry);

@@ -1,4 +1,4 @@
-/* The name of the confirmation tool, which `mcp install` adds to hosts' tool filters. */
+/* The name of the confirmation tool, which releases up to 0.10.0 added to hosts' tool filters. */
 #ifndef MCP_PROTOCOL_CONFIRM_NAME_H
 #define MCP_PROTOCOL_CONFIRM_NAME_H
 
@@ -6,10 +6,7 @@
 
 enum { CONFIRM_NAME_SIZE = sizeof("counterfoil_confirm_01234567") };
 
-/*
- * Names the tool that confirms a held call: replaces `name`, which is empty at first, with one
- * derived from it and from `text`. Hosts' tool filters store the result.
- */
+/* `name` must be empty, and `text` is the name of the server. */
 void confirm_name_derive(char name[CONFIRM_NAME_SIZE], struct str text);
 
 #endif

@@ -4,10 +4,8 @@ import gzip
 import http.client
 import itertools
 import json
-import re
 import urllib.parse
 
-from harness.mcp import operation, text
 from harness.mcp_http import LEGACY, MODERN
 from harness.upstream import Hold, Upstream, behaviour, held
 from harness.waiting import WAIT_SECONDS
@@ -247,8 +245,3 @@ class RemoteClient:
         pending.close()
         self.ask('ping').result()  # by now, the gateway has seen the disconnect
         return hold
-
-    def confirm(self, refusal):
-        """Calls the confirmation tool that the refusal names."""
-        name = re.search(r'counterfoil_confirm_\w+', text(refusal))[0]
-        return self.ask('tools/call', name=name, arguments={'operation': operation(refusal)['id']}).result()

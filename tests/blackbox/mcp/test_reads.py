@@ -11,7 +11,7 @@ from harness.waiting import eventually
 
 from .approvals import APPROVED, NO_WAIT
 
-RECORDED = ['recorded', 'it is not named, so every call runs']
+RECORDED = ['recorded', 'it has no action, so every call runs']
 
 
 def treatment(client, tool='look', **arguments):
