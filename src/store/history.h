@@ -93,6 +93,7 @@ struct store_request_row {
 	enum outcome outcome;
 	enum operation_state state;
 	bool is_held;
+	bool is_refused; /* see attempt_is_refused() */
 	bool is_allowed; /* it was held, and a STORE_PERMIT followed; only with `run` */
 };
 

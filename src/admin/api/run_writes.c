@@ -15,7 +15,7 @@ void run_writes_count(const struct store_requests *page, struct run_totals *tota
 	for (size_t i = 0; i < page->count; i++) {
 		const struct store_request_row *row = &page->rows[i];
 
-		totals->replayed += outcome_is_replay(row->outcome);
+		totals->replayed += outcome_is_replay(row->outcome) && !row->is_refused;
 		totals->held += row->is_held;
 		totals->is_trimmed |= row->number > STORE_HISTORY_MAX;
 		if (!operation_id_equal(&row->id, i ? &row[-1].id : &page->after.id))

@@ -177,9 +177,9 @@ static void count_row(const struct store_request_row *row, struct run_counters *
 {
 	sum->writes++;
 	sum->answered += row->is_held || row->state != STATE_RUNNING;
-	sum->replayed += outcome_is_replay(row->outcome);
+	sum->replayed += outcome_is_replay(row->outcome) && !row->is_refused;
 	sum->stopped += row->is_held;
-	sum->failed += row->is_held || row->outcome >= OUTCOME_CONFLICT;
+	sum->failed += row->is_held || row->is_refused || row->outcome >= OUTCOME_CONFLICT;
 }
 
 /* Takes the run's last attempt of an operation. */

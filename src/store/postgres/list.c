@@ -425,6 +425,7 @@ static int list_requests(struct pg_connection *db, struct store_requests *reques
 				      PG(attempt.note)));
 		row->outcome = attempt.outcome;
 		row->is_held = attempt_is_held(&attempt);
+		row->is_refused = attempt_is_refused(&attempt);
 	}
 	return count < 0 ? count : r;
 }

@@ -476,6 +476,7 @@ static int list_requests(struct ledger *ledger, struct store_requests *requests)
 				   COL(attempt.note)));
 		row->outcome = attempt.outcome;
 		row->is_held = attempt_is_held(&attempt);
+		row->is_refused = attempt_is_refused(&attempt);
 	}
 	sqlite3_reset(list);
 	return r;

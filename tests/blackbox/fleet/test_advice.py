@@ -50,6 +50,18 @@ def test_resolved_write_needs_a_response(start, api, shell, tmp_path):
     assert shell.under(options, CURL).stdout == '{"id": 7}' and api.effects() == 1
 
 
+@both_reports
+def test_retry_without_a_stored_response_is_no_replay(start, api, shell, from_store):
+    proxy = start(actions=PER_TASK)
+    options = (*join(shell, proxy), '--task', 't')
+    api.plan('/pay', drop())
+    cli(proxy.gate, 'op', 'resolve', operation_in(shell.under(options, CURL).stderr), '--happened', '--why', 'seen')
+    run = shell.open(*options)
+    assert run.curl('-d', 'x', PAY)[0] == 410
+    assert report(run, proxy, from_store).partition('\n')[0].endswith('1 write, 1 with a gateway error')
+    assert proxy.gate.operator(f'/api/runs?id={run.id}').json()['runs'][0]['counts']['replayed'] == 0
+
+
 def test_operators_command_names_an_exported_agent_key(start, shell):
     proxy = start()
     shell.env['COUNTERFOIL_KEY'] = proxy.agent().key['key']
