@@ -31,8 +31,21 @@ def check_all(machine, upstream, post=CURL, shell=('sh',)):
     check_serve(machine, upstream, '--listen', '127.0.0.1:0', '--admin', '127.0.0.1:0', '--upstream', url(upstream))
     check_run(machine, upstream, post, shell)
     check_mcp(machine, upstream)
-    with connect(machine, *machine.program, 'mcp', '--wrap', '--', *shell, '-c', SERVER) as client:
+    with connect(machine, *machine.program, 'mcp', *declare(machine, upstream), '--name', 'mail', '--wrap', '--',
+                 *shell, '-c', SERVER) as client:
         check_wrapped(machine, client, 'alice')
+
+
+def declare(machine, upstream=None):
+    """Writes the file of the runs and wrappers, and returns the options that select it."""
+    per_content = {'unique': {'per': 'content'}}
+    settings = {'version': 2, 'data': 'agent-data', 'mcp_servers': {'mail': {}},
+                'actions': {'send': {'tool': 'mail/send', **per_content}}}
+    if upstream:
+        settings |= {'upstreams': {'default': {'url': url(upstream)}}, 'mcp': {'request': ['default']}}
+        settings['actions'] |= {name: {'route': f'POST /{name}', **per_content} for name in ('run', 'mcp')}
+    (machine.home / 'agent.yaml').write_text(json.dumps(settings))
+    return '--config', 'agent.yaml'
 
 
 def url(upstream):
@@ -75,7 +88,7 @@ def check_run(machine, upstream, post, shell):
     first, other = (f"{post} '{json.dumps({'amount': amount})}' {url(upstream)}/run" for amount in (1, 2))
     hold = Hold()
     upstream.plan('/run', held(hold))
-    agent = machine.start(*machine.program, 'run', '--host', HOST, '--', *shell)
+    agent = machine.start(*machine.program, 'run', *declare(machine, upstream), '--', *shell)
     say(f'{first} & true')
     hold.wait_entered(SECONDS)
     assert say('kill $!; wait $!') == ' status=143\n'
@@ -103,7 +116,7 @@ def connect(machine, *words):
 
 
 def check_mcp(machine, upstream):
-    with connect(machine, *machine.program, 'mcp', '--upstream', url(upstream)) as client:
+    with connect(machine, *machine.program, 'mcp', *declare(machine, upstream)) as client:
         results = [client.call('counterfoil_request', method='POST', path='/mcp', body={'amount': amount})
                    for amount in (1, 1, 2)]
     assert [outcome(result) for result in results] == ['created', 'possible-repeat', 'created']
@@ -120,7 +133,7 @@ def check_wrapped(machine, client, name):
 def check_mcp_install(machine, caches, upgrade):
     """`caches` are deleted after each installation. `upgrade` installs a program that ends with b'next'."""
     def install():
-        machine.run(*machine.program, 'mcp', 'install', file)
+        machine.run(*machine.program, 'mcp', 'install', *declare(machine), file)
         for cache in caches:
             shutil.rmtree(machine.home / cache)
         entry = json.loads(file.read_text())['mcpServers']['mail']

@@ -2,7 +2,6 @@
 import contextlib
 import dataclasses
 import os
-import re
 import socket
 import socketserver
 import threading
@@ -88,14 +87,6 @@ class Result:
     """What the model reads. Slack's server reports errors as ordinary text, and GitHub's as JSON-RPC errors."""
     text: str
 
-    @property
-    def advice(self):
-        return re.search(r'call the tool (counterfoil_confirm\w*) with operation: "(\w+)"', self.text)
-
-    @property
-    def is_held(self):
-        return bool(self.advice)
-
 
 class Model:
     def __init__(self, server, client, account, home, is_bare):
@@ -127,8 +118,8 @@ class Model:
 
     def has_succeeded(self, result):
         """Whether it names the newest thing that the API created."""
-        return not result.is_held and any(form.format(id) in result.text for id in self.effects[-1:]
-                                          for form in ('"{}"', '"number": {},'))
+        return any(form.format(id) in result.text for id in self.effects[-1:]
+                   for form in ('"{}"', '"number": {},'))
 
 
 def declare(host, server):
