@@ -38,7 +38,7 @@ enum attach_purpose {
 	ATTACH_RETIRE, /* stop if nothing uses you; ATTACH_FAILED otherwise */
 };
 
-/* A wrapper with named writes may get one more message, with lines for its stderr. */
+/* A wrapper may get one more message, with lines for its stderr. */
 enum { MCP_NOTICE_SIZE = 2 * MCP_PATTERNS_SIZE };
 
 /* The pipes that come with a session. ATTACH_TOOLS leaves those of the server unused. */

@@ -7,5 +7,4 @@ sources += files(
   'remembered.c',
   'settings.c',
   'start_wait.c',
-  'upgrade.c',
-  'used_hosts.c')
+  'upgrade.c')

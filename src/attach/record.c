@@ -279,17 +279,6 @@ void run_record_report(struct run_record *run, struct str json, struct str repla
 		save(run, NULL, run->ended_ms);
 }
 
-void run_record_keep(struct attach_hub *hub, struct str name, struct str value)
-{
-	struct update *update = update_new(hub, STORE_KEEP, name);
-
-	if (!update)
-		return;
-	update->command.keep.document.kind = DOCUMENT_SETTING;
-	update->command.keep.document.value = update_copy(update, value);
-	submit(update);
-}
-
 void run_record_end(struct run_record *run, int64_t ended_ms)
 {
 	run->ended_ms = ended_ms;

@@ -54,9 +54,6 @@ void run_record_name(struct run_record *run, struct str client);
 /* Records what needs attention and what a task replayed, if changed; also after the end. */
 void run_record_report(struct run_record *run, struct str json, struct str replays);
 
-/* Stores a setting document, without waiting. */
-void run_record_keep(struct attach_hub *hub, struct str name, struct str value);
-
 void run_record_end(struct run_record *run, int64_t ended_ms);
 void run_record_free(struct run_record *run);
 

@@ -8,7 +8,6 @@
 
 #include "attach/client.h"
 #include "attach/remembered.h"
-#include "attach/used_hosts.h"
 #include "base/file_owner.h"
 #include "base/shell_word.h"
 #include "config/mcp.h"
@@ -160,11 +159,7 @@ bool attach_settings_open(struct attach_listener *listener, struct attach_guest 
 		return false;
 	}
 	prepare_background(listener->gate, hello);
-	if (!open_project(listener, guest, &source, reply))
-		return false;
-	if (source.file)
-		used_hosts_add(listener->hub.data, source.file, guest->project->hold->settings);
-	return true;
+	return open_project(listener, guest, &source, reply);
 }
 
 void attach_settings_remember(const struct attach_listener *listener,
