@@ -43,13 +43,12 @@ static struct str server_to_add(const struct attach_hello *hello)
 static const char *prepare_serve(struct gate *gate, const struct attach_hello *hello)
 {
 	struct str server = server_to_add(hello);
-	bool wants_reload = hello->config[0] || (hello->purpose == ATTACH_RUN && gate->config_file);
+	bool wants_reload = hello->config[0] || hello->purpose == ATTACH_RUN;
 
 	if (hello->config[0] && !runs_with(gate, hello->config))
 		return "was not started with this configuration file; omit --config to use its own";
-	if (attach_is_session(hello) && !gate->config_file)
-		return "has no file that could declare the server's writes; restart it with "
-		       "--config";
+	if (!gate->config_file)
+		return "has no file that could declare writes; restart it with --config";
 	if (server.len && !settings_mcp_server(gate_settings(gate), server))
 		wants_reload = true;
 	if (wants_reload && !gate_reload_with_server(gate, server))

@@ -250,7 +250,7 @@ static int check_has_file(const struct command_call *call, const struct server_p
 
 	if (proxy->config || (!has_rules && getenv(ATTACH_DRILL_VARIABLE) && !run_file))
 		return EXIT_DONE;
-	if (!proxy->is_wanted && !getenv(ATTACH_DRILL_VARIABLE) && data && attach_has_serve(data)) {
+	if (!getenv(ATTACH_DRILL_VARIABLE) && data && attach_has_serve(data)) {
 		attach->may_start = false;
 		return EXIT_DONE;
 	}

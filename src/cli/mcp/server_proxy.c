@@ -163,6 +163,7 @@ int server_proxy_attach(struct server_proxy *proxy, struct attach_client *wrappe
 	if (status != EXIT_DONE)
 		return status;
 	mcp_config_share(wrapper, attach);
+	attach->may_start = wrapper->may_start;
 	attach->hello.command = wrapper->hello.command;
 	if (!attach->hello.task.id[0])
 		attach->hello.task = wrapper->hello.task;

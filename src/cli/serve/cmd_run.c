@@ -240,12 +240,18 @@ static int supervise(char *const *command, struct supervision *run, struct child
 	child_exit_like(status);
 }
 
-/* `init` gives its run only hosts. */
-static int check_has_file(const struct command_call *call)
+/* `init` gives its run only hosts, and `serve` applies its own file. */
+static int check_has_file(const struct command_call *call, struct attach_client *attach)
 {
+	const char *data = attach->data ? attach->data : local_user_directory();
+
 	if (call->options[OPTION_CONFIG] ||
 	    (getenv(ATTACH_DRILL_VARIABLE) && !getenv(RUN_CONFIG_VARIABLE)))
 		return EXIT_DONE;
+	if (!getenv(ATTACH_DRILL_VARIABLE) && data && attach_has_serve(data)) {
+		attach->may_start = false;
+		return EXIT_DONE;
+	}
 	for (size_t option = 0; option < OPTION_CONFIG; option++) {
 		if (!call->options[option])
 			continue;
@@ -274,7 +280,7 @@ static int prepare_local(struct supervision *run, const struct command_call *cal
 	if (status == EXIT_DONE)
 		status = supervision_read(run, call);
 	if (status == EXIT_DONE)
-		status = check_has_file(call);
+		status = check_has_file(call, &run->link.attach);
 	if (status == EXIT_DONE)
 		status = run_task_inherit(&run->link.attach);
 	if (status == EXIT_DONE)

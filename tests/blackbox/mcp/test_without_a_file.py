@@ -70,6 +70,20 @@ def test_run_gives_its_file_only_to_a_server_that_it_lists(host, user):
     assert client.close() == 0
 
 
+@pytest.mark.skipif(ON_POSTGRES, reason='serve without a file uses SQLite')
+def test_serve_without_a_file_takes_no_wrapper_or_run(user):
+    data = '--data', user.home / 'data'
+    with subprocess.Popen([BINARY, 'serve', '--upstream', 'http://127.0.0.1:9', *data, '--listen', '127.0.0.1:0',
+                           '--admin', '127.0.0.1:0'], stdout=subprocess.PIPE, env=user.env) as serve:
+        try:
+            assert serve.stdout.readline()
+            assert 'restart it with --config' in refusal(user, 'mcp', *data, *server(user))
+            ran = user.run('run', *data, '--host', '127.0.0.1:9', '--', 'true', status=2)
+            assert 'restart it with --config' in ran.stderr
+        finally:
+            serve.terminate()
+
+
 def test_tools_are_shown_as_a_new_file_would_treat_them(user):
     rows = {line.split()[0]: line.split()[1] for line in user.run('mcp', 'tools', *server(user)).stdout.splitlines()}
     assert (rows['write'], rows['look']) == ('recorded', 'read')
