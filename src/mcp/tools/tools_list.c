@@ -32,9 +32,8 @@ static const char status_tool[] = JSON({
 			"operation": {"type": "string", "description": "Its operation id."},
 			"token": {"type": "string", "description": "Or its idempotency key."},
 			"wait": {"type": "number", "description": "Seconds to wait for its end."},
-			"business_key": {
-				"type": "string",
-				"description": "Or its business key, such as an invoice ID. Join parts by commas."}},
+			"business_key": {"type": "string", "description":
+			"Or its business key, such as an invoice ID. Join parts by commas."}},
 		"additionalProperties": false}});
 
 static const char cancel_tool[] = JSON({
