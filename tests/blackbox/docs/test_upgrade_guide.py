@@ -1,16 +1,20 @@
 """docs/guide/upgrade.md against the program.
 
 The guide's `sh example` block writes its files. Its `sh earlier` blocks show what an earlier release did.
+The blocks `sh accept`, `sh hold` and `sh debian` apply only to some readers, and have their own tests.
 """
 import json
 import re
+import shutil
+import subprocess
 import sys
 
 import pytest
+import yaml
 
 from harness.gate import BINARY, ROOT, command
 from harness.mcp import SERVER
-from harness.walk import shell, walk
+from harness.walk import OPERATION, section, shell, walk
 from upgrade import conftest as upgrade
 
 from . import test_first_steps as first_steps
@@ -60,3 +64,44 @@ def test_the_steps_keep_the_writes_of_0_10_0(guide, sandbox, project, release_0_
     link_program(project, release_0_10_0)
     shell("! counterfoil run --config counterfoil.yaml~ -- sh pay.sh INV-3 4900", project)
     assert sandbox.kinds()['payments'] == 2
+
+
+@pytest.mark.long
+def test_accepting_a_file_and_ending_a_hold(guide, sandbox, project, release_0_10_0):
+    # Shows that each command removes its obstacle, and that nothing is paid before both have run.
+    url, options = f'http://127.0.0.1:{sandbox.port}', f'--host 127.0.0.1:{sandbox.port}'
+    link_program(project, release_0_10_0)
+    ticket = json.dumps({'project': 'apollo', 'title': 'Pump leaks'})
+    shell(f"counterfoil run {options} -- curl -sS {url}/v1/tickets --json '{ticket}'", project)
+    shell(f"curl -sS -X PUT {url}/faults --json '{{\"fault\": \"reset\"}}'")
+    lost = OPERATION.search(shell(f'counterfoil run {options} -- sh pay.sh INV-1 4900', project))[0]
+    link_program(project, BINARY)
+    shell(re.search(r'^cat > agent.yaml.*?^END$', guide, re.M | re.S)[0], project)
+    pay = 'counterfoil run --config agent.yaml -- sh pay.sh INV-1 4900 2>&1'
+
+    accept = re.compile(r'config accept \w+')
+    shell(accept.sub(accept.search(shell(f'! {pay}', project))[0], scripts(guide, 'accept')), project)
+    assert ('upgrade-hold' in shell(pay, project), sandbox.kinds()['payments']) == (True, 0)
+    shell(OPERATION.sub(lost, scripts(guide, 'hold')), project)
+    assert ('"pay_1"' in shell(pay, project), sandbox.kinds()['payments']) == (True, 1)
+
+
+@pytest.mark.skipif(not shutil.which('dpkg-deb'), reason='needs dpkg-deb')
+def test_the_debian_steps_let_the_package_upgrade(guide, project):
+    # Shows that the package's check accepts the converted file. The package has only a link to the program.
+    package, root = project / 'package', project / 'root'
+    for folder in package / 'DEBIAN', package / 'usr/bin', root / 'etc/counterfoil':
+        folder.mkdir(parents=True)
+    (package / 'usr/bin/counterfoil').symlink_to(BINARY.resolve())
+    (package / 'DEBIAN/control').write_text('Package: counterfoil\nVersion: 1\nArchitecture: all\n')
+    shell('dpkg-deb --nocheck --build package counterfoil_1_all.deb', project)
+    file = shutil.copy(project / 'counterfoil.yaml', root / 'etc/counterfoil/gate.yaml')
+
+    def may_upgrade():
+        return subprocess.run(['sh', ROOT / 'packaging/debian/preinst', 'upgrade'], capture_output=True,
+                              env={'DPKG_ROOT': str(root), 'PATH': '/usr/bin:/bin'}).returncode == 0
+
+    assert not may_upgrade()
+    steps = scripts(section(guide, 'The Debian package'), 'debian')
+    shell(steps.replace('sudo ', '').replace('/etc/', f'{root}/etc/'), project)
+    assert may_upgrade() and 'payments' in yaml.safe_load(file.read_text())['actions']
