@@ -11,7 +11,7 @@ RUN useradd --system --uid 990 --user-group --home-dir /var/lib/counterfoil coun
     && apt-get update \
     && apt-get install -y --no-install-recommends /tmp/counterfoil_*.deb curl \
     && rm -rf /tmp/counterfoil_*.deb /var/lib/apt/lists/*
-# Mount your own file here: `counterfoil config example --version 2 --starter` prints one.
+# Mount your own file here: `counterfoil config example --starter` prints one.
 # A container without one keeps the rules of earlier images, so that a rebuild does not change them.
 RUN printf 'data: /var/lib/counterfoil\nupstreams:\n  default:\n    url: http://127.0.0.1:9000\n' \
     >/etc/counterfoil/gate.yaml

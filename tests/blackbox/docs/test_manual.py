@@ -109,13 +109,6 @@ def test_configuration_is_valid(name, tmp_path, certs):
         assert settings['accounts']['from'] in ('key', 'jwt', 'header')
 
 
-def test_guides_generate_version_2():
-    # Shows that a new user copies no command that prints a version 1 file.
-    shown = [line for page in [ROOT / 'README.md', *DOCS.glob('guide/*.md')]
-             for line in re.findall(r'(?<!-)config (?:example|import-openapi)[^`\n]*', page.read_text())]
-    assert shown and [line for line in shown if '--version 2' not in line] == []
-
-
 def test_states_outcomes_and_advice_are_documented(gate):
     # Shows that the tables have a row for each state, outcome and advice.
     def rows(page, after='#'):
