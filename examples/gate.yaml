@@ -311,8 +311,8 @@ tokens:
 # `pass` only sends them, and `deny` rejects them. It is required with a stored credential
 # or an approval. One of: pass | deny | record | keyed.
 undeclared: keyed
-# Business keys, locks and budgets from `serve`, or from release 0.3.0 or earlier, belong to
-# no project. With `own`, a background gateway counts them as this file's. With `ignore`, it
+# Business keys, locks and budgets from `serve`, or from a very old store, belong to no
+# project. With `own`, a background gateway counts them as this file's. With `ignore`, it
 # does not. With `check`, it looks at where each write went, and rejects a request if that
 # is unclear. One of: check | own | ignore.
 old_keys: check

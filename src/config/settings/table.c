@@ -338,7 +338,7 @@ static const struct setting general_rows[] = {
 	 .at = IN(old_keys),
 	 .default_value = "check",
 	 .range = "check | own | ignore",
-	 .help = "Business keys, locks and budgets from `serve`, or from release 0.3.0 or earlier, "
+	 .help = "Business keys, locks and budgets from `serve`, or from a very old store, "
 		 "belong to no project. With `own`, a background gateway counts them as this "
 		 "file's. With `ignore`, it does not. With `check`, it looks at where each write "
 		 "went, and rejects a request if that is unclear."},
