@@ -25,14 +25,6 @@ def section(document, heading):
     return document.split(f'\n## {heading}\n')[1].split('\n## ')[0]
 
 
-def rollout_stages(guide):
-    """The file of docs/version-1/README.md after the edit of each stage."""
-    [(_, first)] = blocks(guide, 'config')
-    second = first.replace('undeclared: pass\n', '')
-    third = second.replace('\n#', '\n')
-    return [first, second, third, third.replace('tokens: {required: false}\n', '')]
-
-
 def expected_pattern(text):
     """A shown output as a regular expression over the real one."""
     lines = []
