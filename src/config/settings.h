@@ -422,7 +422,6 @@ struct settings {
 		/* See gate/server/stored_v1/former_accounts.h. */
 		const struct former_account *former;
 		size_t former_count;
-		const char *former_gap; /* why some are missing, and what to do; or NULL */
 	} named;
 
 	const struct known_keys *known_keys; /* see gate/known_keys.h; or NULL */

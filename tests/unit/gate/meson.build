@@ -36,6 +36,11 @@ foreach subject : ['probe_properties', 'probe_vectors']
     suite: 'unit')
 endforeach
 
+test('gate former_accounts',
+  executable('test_gate_former_accounts', 'stored_v1/test_former_accounts.c',
+    link_args: '-Wl,--wrap=gate_ask_now', dependencies: unit_dep),
+  suite: 'unit')
+
 test('gate words',
   executable('test_gate_words', 'words/test_words.c', 'words/headers.c', 'words/names.c',
     'words/words.c', dependencies: unit_dep),

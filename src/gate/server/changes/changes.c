@@ -185,7 +185,7 @@ static int give_definitions(struct load *load)
 	load->keys->revision = load->index.revision;
 	load->settings->known_keys = load->keys;
 	if (!load->failure && load->keys->has_version_1)
-		return former_accounts_load(load->gate, load->settings);
+		return former_accounts_load(load);
 	return load->failure;
 }
 

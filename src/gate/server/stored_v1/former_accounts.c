@@ -93,9 +93,13 @@ static int search(struct gate *gate, struct account_survey *survey, size_t *coun
 	return r;
 }
 
-int former_accounts_load(struct gate *gate, struct settings *settings)
+#define MISSED "a retry with a new access token may miss its business key from version 1, because "
+
+int former_accounts_load(struct load *load)
 {
-	uint64_t now_ms = (uint64_t)env_wall_ms(gate->env);
+	struct gate *gate = load->gate;
+	struct settings *settings = load->settings;
+	uint64_t now_ms = (uint64_t)load->now_ms;
 	size_t *count = &settings->named.former_count;
 	struct account_survey *survey;
 	struct buf stored;
@@ -117,11 +121,13 @@ int former_accounts_load(struct gate *gate, struct settings *settings)
 		r = search(gate, survey, count, now_ms);
 	settings->named.former = survey->accounts;
 	if (le64toh(survey->overflow_ms) > now_ms)
-		settings->named.former_gap = "more than 1024 credentials have stored some; check "
-					     "the upstream before you repeat older work";
+		load_warn(load, WARN_RUN, "configuration",
+			  STR(MISSED "more than 1024 credentials have such keys"),
+			  "check the upstream before you repeat work from before the upgrade");
 	else if (survey->started_ms)
-		settings->named.former_gap =
-			"this store is too large to search in one start; start `true` with the "
-			"same options until this notice ends";
+		load_warn(load, WARN_RUN, "configuration",
+			  STR(MISSED "the store is too large to search in one start"),
+			  "reload the gateway, or run `true` with this file, until this warning "
+			  "ends");
 	return r;
 }

@@ -2,9 +2,10 @@
 #ifndef GATE_SERVER_FORMER_ACCOUNTS_H
 #define GATE_SERVER_FORMER_ACCOUNTS_H
 
-#include "gate/gate.h"
+#include "gate/server/changes/load.h"
 
-/* Control thread; waits for the store. Sets settings->named.former. 0, or a failure. */
-int former_accounts_load(struct gate *gate, struct settings *settings);
+/* Waits for the store. Sets settings->named.former, and warns if some are missing. 0, or a failure.
+ */
+int former_accounts_load(struct load *load);
 
 #endif
