@@ -201,7 +201,6 @@ struct store_claim {
 	bool must_not_send; /* STORE_PAUSED if its caller would send a new write now */
 	bool needs_key;	  /* it may retry or correct its key's operation, but not take a free key */
 	bool may_pick_up; /* a queued operation with this fingerprint becomes running */
-	bool resends;	  /* so does an unknown one, which the upstream deduplicates */
 	const int64_t *terms; /* digests of its searchable values */
 	size_t term_count;
 	bool is_correction;	      /* it takes the key from the refused operation.retry_of */

@@ -37,7 +37,6 @@ int credentials_init(struct credential *credentials, const struct settings *sett
 
 		credential->upstream = upstream;
 		credential->secrets = secrets;
-		credential->is_guarded = has_credential(upstream);
 		snprintf(credential->unset, sizeof(credential->unset),
 			 "the gateway has no credential for this upstream; set it with: "
 			 "counterfoil secret set %.*s",
@@ -140,7 +139,7 @@ static void write_line(const struct settings_credential *credential, struct str 
 /* All of it at once, so that no copy stays behind where the buffer grew out of its room. */
 static void add_line(struct credential_use *use, struct str value)
 {
-	if (use->credential->is_guarded && !echo_start(use, value))
+	if (!echo_start(use, value))
 		use->call->is_spoiled = true;
 	(void)buf_reserve(use->headers, 2 * value.len + 256);
 	write_line(&use->credential->upstream->credential, value, use->headers);
@@ -236,7 +235,7 @@ void credential_start(struct credential_use *use, struct generation *generation,
 	};
 	call->headers = buf_str(headers);
 	call->is_spoiled |= headers->is_spoiled;
-	if (use->credential->is_guarded)
+	if (has_credential(use->credential->upstream))
 		refusal = confinement_refusal(use->credential->upstream, call);
 	if (refusal)
 		spoil(use, refusal);

@@ -21,8 +21,7 @@ enum { CREDENTIAL_WHY_MAX = 256 };
 struct credential {
 	const struct settings_upstream *upstream;
 	struct secrets *secrets;
-	bool is_guarded;     /* agents must not obtain it: see echo.h and confinement.h */
-	struct grant *grant; /* NULL: the secret itself is sent, or there is none */
+	struct grant *grant;		/* NULL: the secret itself is sent, or there is none */
 	char unset[CREDENTIAL_WHY_MAX]; /* what is said while the secret is not set */
 	bool holds_file;		/* see file.h */
 	const char *file_warning;	/* the control thread's: the last one logged; or NULL */

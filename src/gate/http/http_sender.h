@@ -1,4 +1,4 @@
-/* The sender of a HTTP write. After this, no rule asks where the write came in. */
+/* The sender of an HTTP write. After this, no rule asks where the write came in. */
 #ifndef GATE_HTTP_HTTP_SENDER_H
 #define GATE_HTTP_HTTP_SENDER_H
 

@@ -193,8 +193,6 @@ static int way_at(struct ledger *ledger, struct store_command *command, int64_t 
 	int r;
 
 	r = ledger_read(ledger, op, command->mem, out_record);
-	if (r == 0 && command->operation.origin.flags & ORIGIN_REUSABLE_KEY)
-		r = ledger_read_status(ledger, *out_record);
 	if (r < 0)
 		return r;
 	if (r == 0) {

@@ -14,8 +14,7 @@ static bool must_be_asked(const struct store_command *claim)
 enum claim_way claim_way(const struct store_command *claim, const struct store_operation *record,
 			 int64_t now_ms)
 {
-	if (operation_is_terminal(record->state) && record->expires_ms <= now_ms &&
-	    !(claim->operation.origin.flags & ORIGIN_REUSABLE_KEY && record_is_refusal(record)))
+	if (operation_is_terminal(record->state) && record->expires_ms <= now_ms)
 		return claim_way_tombstone(
 			claim, time_add(record->expires_ms, claim->claim.tombstone_ms), now_ms);
 	if (claim_may_retry(record) && operation_id_equal(&record->id, &claim->claim.replaces))
@@ -23,10 +22,8 @@ enum claim_way claim_way(const struct store_command *claim, const struct store_o
 	if (record_is_suspended(record) && claim->claim.may_pick_up &&
 	    (record->is_asked || !must_be_asked(claim)) && claim_repeats(claim, record))
 		return CLAIM_PICKS_UP;
-	if ((record->state == STATE_UNKNOWN
-		     ? claim->claim.resends
-		     : record->state == STATE_QUEUED && claim->claim.may_pick_up) &&
-	    !must_be_asked(claim) && !record->is_dispatched && claim_repeats(claim, record))
+	if (record->state == STATE_QUEUED && claim->claim.may_pick_up && !must_be_asked(claim) &&
+	    !record->is_dispatched && claim_repeats(claim, record))
 		return CLAIM_PICKS_UP;
 	return CLAIM_IS_TAKEN;
 }
