@@ -67,7 +67,7 @@ def test_command_does_not_start_after_a_mistake(start, api, shell):
             (options, {'COUNTERFOIL_KEY': ''}, 2, "needs an agent's API key"),
             (options, {'COUNTERFOIL_KEY': revoked['key']}, 1, 'unknown or was revoked'),
             (options, {'COUNTERFOIL_TASK_SECRET': 'x' * 16}, 2, 'unset it'),
-            ((*options, '--only', 'POST /pay'), {}, 2, '--only cannot be used'),
+            ((*options, '--only', 'POST /pay'), {}, 2, '--only was removed'),
             ((*options, '--data', 'here'), {}, 2, '--data cannot be used'),
             (('--gateway', 'http://a:b@127.0.0.1:1'), {}, 2, 'takes http://HOST:PORT'),
             (('--gateway', proxy.url.replace('http', 'https')), {}, 1, 'use http://'),
@@ -120,7 +120,7 @@ def test_local_gateways_cannot_write_around_it(start, api, shell):
     for inner in ('run', '--', *CURL), ('mcp',), ('mcp', '--host', HOST, '--wrap', '--', *CURL):
         ran = shell.under(options, (*bare, *inner))
         assert ran.returncode == 2 and 'could bypass that gateway' in ran.stderr
-    shell.start(options, (*bare, 'mcp', '--wrap', '--', *CURL))
+    shell.start(options, (*bare, 'mcp', *shell.declare(), '--wrap', '--', *CURL))
     api.wait_seen('/pay')  # only the gateway knows where HOST is
 
 
