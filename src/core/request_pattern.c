@@ -10,10 +10,6 @@
 
 enum { NAME_SIZE = 1024 };
 
-/* If several kinds match a request, the first one wins. */
-static const enum pattern_kind precedence[PATTERN_NONE] = {
-	PATTERN_ONCE, PATTERN_GUARD, PATTERN_READ, PATTERN_IDEMPOTENT, PATTERN_REPEATABLE};
-
 static bool is_one_of(char c, const char *set)
 {
 	return c && strchr(set, c);
@@ -92,18 +88,6 @@ static bool method_matches(const char *named, struct str method)
 				       : str_equal_nocase(str_from(named), method);
 }
 
-static bool path_matches(enum pattern_kind kind, const char *glob,
-			 const struct pattern_subject *path)
-{
-	char loose[REQUEST_PATTERNS_SIZE];
-
-	if (!pattern_protects(kind))
-		return path->plain && !strchr(path->plain, ';') &&
-		       fnmatch(glob, path->plain, 0) == 0;
-	return !path->plain || fnmatch(glob, path->plain, 0) == 0 ||
-	       fnmatch(loosen(glob, loose), path->loose, FNM_CASEFOLD) == 0;
-}
-
 static bool name_matches(const char *glob, struct str name, int flags)
 {
 	char text[NAME_SIZE];
@@ -112,31 +96,16 @@ static bool name_matches(const char *glob, struct str name, int flags)
 	return fnmatch(glob, text, flags) == 0;
 }
 
-static bool operations_match(const char *glob, struct operation_names names, bool protects)
+static bool operations_match(const char *glob, struct operation_names names)
 {
 	struct str name;
 
-	if (!names.kind || (names.kind >= OPERATIONS_UNPARSED && !protects))
-		return false;
-	while (names.kind != OPERATIONS_HIDDEN && operation_names_next(&names, &name)) {
-		if (name_matches(glob, name, protects ? FNM_CASEFOLD : 0) == protects)
-			return protects;
+	while (names.kind && names.kind != OPERATIONS_HIDDEN &&
+	       operation_names_next(&names, &name)) {
+		if (name_matches(glob, name, FNM_CASEFOLD))
+			return true;
 	}
-	return names.kind == OPERATIONS_HIDDEN || !protects;
-}
-
-bool pattern_matches(const char *pattern, enum pattern_kind kind, struct pattern_subject *subject)
-{
-	const char *glob = pattern_glob(pattern);
-
-	if (str_equal(subject->method, STR(PATTERN_TOOL)))
-		return strcmp(pattern, PATTERN_TOOL) == 0 && name_matches(glob, subject->path, 0);
-	if (strcmp(pattern, PATTERN_OPERATION) == 0)
-		return operations_match(glob, subject->operations, pattern_protects(kind));
-	if (!method_matches(pattern, subject->method))
-		return false;
-	spell(subject);
-	return path_matches(kind, glob, subject);
+	return names.kind == OPERATIONS_HIDDEN;
 }
 
 /* Like an action's route, a glob is resembled by a path that adds a format such as .json. */
@@ -173,7 +142,7 @@ enum pattern_fit pattern_fit(const char *pattern, struct pattern_subject *subjec
 	if (strcmp(pattern, PATTERN_OPERATION) == 0) {
 		if (names->kind == OPERATIONS_ONE && name_matches(glob, names->text, 0))
 			return FIT_EXACT;
-		return operations_match(glob, *names, true) ? FIT_RESEMBLES : FIT_NONE;
+		return operations_match(glob, *names) ? FIT_RESEMBLES : FIT_NONE;
 	}
 	if (!method_matches(pattern, subject->method))
 		return FIT_NONE;
@@ -181,56 +150,12 @@ enum pattern_fit pattern_fit(const char *pattern, struct pattern_subject *subjec
 	return path_fit(glob, subject);
 }
 
-enum pattern_kind request_patterns_match(const struct request_patterns *patterns,
-					 struct pattern_subject *subject)
-{
-	for (size_t i = 0; i < PATTERN_NONE; i++) {
-		for (const char *at = patterns->lists[precedence[i]]; *at; at = pattern_next(at)) {
-			if (pattern_matches(at, precedence[i], subject))
-				return precedence[i];
-		}
-	}
-	return PATTERN_NONE;
-}
-
-bool request_patterns_name_operations(const struct request_patterns *patterns)
-{
-	for (enum pattern_kind kind = 0; kind < PATTERN_NONE; kind++) {
-		for (const char *at = patterns->lists[kind]; *at; at = pattern_next(at)) {
-			if (strcmp(at, PATTERN_OPERATION) == 0)
-				return true;
-		}
-	}
-	return false;
-}
-
-void request_patterns_of_tools(const struct request_patterns *patterns, enum pattern_kind kind,
-			       char out[REQUEST_PATTERNS_SIZE])
-{
-	for (const char *at = patterns->lists[kind]; *at; at = pattern_next(at)) {
-		if (strcmp(at, PATTERN_TOOL) == 0)
-			out = mempcpy(out, pattern_glob(at), strlen(pattern_glob(at)) + 1);
-	}
-	*out = '\0';
-}
-
-bool request_patterns_match_tool(const struct request_patterns *patterns, enum pattern_kind kind,
-				 const char *tool)
-{
-	for (const char *at = patterns->lists[kind]; *at; at = pattern_next(at)) {
-		if (strcmp(at, PATTERN_TOOL) == 0 && fnmatch(pattern_glob(at), tool, 0) == 0)
-			return true;
-	}
-	return false;
-}
-
-static const char *check_method(enum pattern_kind kind, struct str method)
+static const char *check_method(struct str method)
 {
 	if (!text_is_token(method) || (method.len > 1 && str_find(method, '*') < method.len) ||
 	    str_find(method, '|') < method.len)
 		return "start it with one method, or with * for every method that writes";
-	if (pattern_protects(kind) && request_method_is_safe(method) &&
-	    !str_equal_nocase(method, STR("GET")))
+	if (request_method_is_safe(method) && !str_equal_nocase(method, STR("GET")))
 		return "of the methods that only read, just GET can be protected; name another one";
 	return NULL;
 }
@@ -251,8 +176,7 @@ static const char *check_path(struct str path)
 }
 
 /* Returns what is wrong, or NULL. */
-static const char *split(enum pattern_kind kind, struct str text, struct str *method,
-			 struct str *path)
+static const char *split(struct str text, struct str *method, struct str *path)
 {
 	bool is_tool = str_starts_with(text, STR(PATTERN_TOOL));
 	bool is_name = is_tool || str_starts_with(text, STR(PATTERN_OPERATION));
@@ -269,25 +193,17 @@ static const char *split(enum pattern_kind kind, struct str text, struct str *me
 	if (!path->len)
 		return "give a method and a path, such as 'POST /repos/*/issues', or an MCP tool, "
 		       "such as 'tool:create_issue'";
-	wrong = check_method(kind, *method);
+	wrong = check_method(*method);
 	return wrong ? wrong : check_path(*path);
 }
 
-const char *request_patterns_add(struct request_patterns *patterns, enum pattern_kind kind,
-				 struct str text)
-{
-	return pattern_list_add(patterns->lists[kind], kind, text);
-}
-
-const char *pattern_list_add(char list[REQUEST_PATTERNS_SIZE], enum pattern_kind kind,
-			     struct str text)
+const char *pattern_list_add(char list[REQUEST_PATTERNS_SIZE], struct str text)
 {
 	struct str method, path;
 	const char *wrong;
 	size_t used = 0;
 
-	wrong = split(kind, str_equal(text, STR("*")) ? STR("* *") : str_trim(text), &method,
-		      &path);
+	wrong = split(str_equal(text, STR("*")) ? STR("* *") : str_trim(text), &method, &path);
 	if (wrong)
 		return wrong;
 	while (list[used])
@@ -297,11 +213,4 @@ const char *pattern_list_add(char list[REQUEST_PATTERNS_SIZE], enum pattern_kind
 	memcpy(list + used, method.at, method.len);
 	decode(path, true, list + used + method.len + 1);
 	return NULL;
-}
-
-/* Three zeros end a method, its path and the list. Adding leaves them. */
-void request_patterns_terminate(struct request_patterns *patterns)
-{
-	for (enum pattern_kind kind = 0; kind < PATTERN_NONE; kind++)
-		memset(patterns->lists[kind] + REQUEST_PATTERNS_SIZE - 3, 0, 3);
 }

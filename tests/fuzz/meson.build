@@ -44,7 +44,6 @@ fuzz_targets = [
   'core/named_write',
   'core/redactor',
   'core/refusal',
-  'core/request_pattern',
   'core/rpc',
   'core/scan',
   'drill/init_rule',

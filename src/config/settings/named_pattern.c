@@ -64,7 +64,7 @@ const char *named_pattern_read(struct str text, struct arena *mem, struct named_
 	fields = cut_at(&text, STR("by"));
 	if (cut_at(&text, STR("for")).at)
 		return "a duration comes after by and its fields, " EXAMPLE;
-	wrong = pattern_list_add(list, PATTERN_GUARD, text);
+	wrong = pattern_list_add(list, text);
 	if (wrong)
 		return wrong;
 	out->pattern = arena_str(mem, str_of(list, (size_t)(pattern_next(list) - list))).at;

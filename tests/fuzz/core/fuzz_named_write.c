@@ -1,6 +1,6 @@
 /*
- * An --only pattern, a newline and a body, which also serves as the query. A request that fits the
- * pattern is one that it would guard, and its key does not depend on the order of the fields.
+ * A --protect pattern, a newline and a body, which also serves as the query. The request's key does
+ * not depend on the order of the fields.
  */
 #include "base/err.h"
 #include "config/named_pattern.h"
@@ -22,9 +22,7 @@ static void check(struct named_pattern *named, struct payload payload, struct ar
 
 	payload_read(&payload, mem);
 	subject.operations = payload.operations;
-	if (pattern_fit(named->pattern, &subject) == FIT_EXACT &&
-	    !strchr(pattern_glob(named->pattern), '['))
-		require(pattern_matches(named->pattern, PATTERN_GUARD, &subject));
+	(void)pattern_fit(named->pattern, &subject);
 	if (!unique->count || named_key_of(unique, &request, mem, &key, &missing) != 0)
 		return;
 	first = unique->by[0];
