@@ -170,8 +170,8 @@ const struct setting setting_upstream_rows[] = {
 	 .at = IN_UPSTREAM(creates),
 	 .example = "[PUT /tickets/update_many]",
 	 .help = "Undeclared routes where a repeat has a second effect, such as a PUT that "
-		 "appends. With proxy.listen, also list a GET route that the upstream runs like a "
-		 "POST. That GET then cannot bypass an action or `undeclared: deny`."},
+		 "appends. Also list a GET route that the upstream runs like a POST. That GET then "
+		 "cannot bypass an action or `undeclared: deny`."},
 	{.name = UPSTREAM_PREFIX "base_paths",
 	 .kind = KIND_ROUTE_PATHS,
 	 .at = IN_UPSTREAM(base_paths),
