@@ -442,11 +442,6 @@ struct settings {
 	struct arena mem; /* every string and array above */
 };
 
-static inline bool settings_is_version_2(const struct settings *settings)
-{
-	return settings->version == 2;
-}
-
 static inline bool settings_has_proxy(const struct settings *settings)
 {
 	return settings->proxy.listen.text.len > 0;

@@ -13,7 +13,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 {
-	static const struct settings settings = {.version = 2};
+	static const struct settings settings;
 	static const struct settings_upstream upstream = {.preserve_host = true};
 	struct str text = str_of((const char *)bytes, size);
 	const char *end = size ? memmem(bytes, size, "\r\n\r\n", 4) : NULL;

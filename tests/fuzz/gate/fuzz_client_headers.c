@@ -28,8 +28,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 	struct str lines = str_of((const char *)bytes, size), rest = lines;
 	struct settings_upstream upstream = {.url.authority = STR("api.test"),
 					     .preserve_host = true};
-	const struct settings settings = {
-		.version = 2, .upstreams = &upstream, .upstream_count = 1};
+	const struct settings settings = {.upstreams = &upstream, .upstream_count = 1};
 	const struct policy policy = {.settings = &settings};
 	struct http_field fields[FIELDS_MAX];
 	struct exchange exchange = {.request = {.fields = fields, .host = STR("gateway.test")}};

@@ -34,7 +34,7 @@ static size_t read_values(struct str rest, struct header_value *out)
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 {
-	static const struct settings settings = {.version = 2};
+	static const struct settings settings;
 	static const uint8_t key[HEADER_DIGEST_KEY_SIZE] = {1};
 	struct header_check check = {.role_of = role_of, .context = &settings};
 	struct str text = str_of((const char *)bytes, size), stored;

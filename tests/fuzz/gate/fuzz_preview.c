@@ -31,7 +31,7 @@ static void find_secrets(const struct store_request *request, struct arena *mem)
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 {
-	static const struct settings settings = {.version = 2};
+	static const struct settings settings;
 	struct store_request request = {.method = STR("POST"),
 					.body = str_of((const char *)bytes, size)};
 	struct json_value *value;

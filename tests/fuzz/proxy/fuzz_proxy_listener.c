@@ -31,7 +31,7 @@ static void check_credentials(struct str lines)
 /* A key is found in Basic authentication exactly if it is in the decoded pair. */
 static void check_basic(struct str pair, const char *encoded)
 {
-	static const struct settings settings = {.version = 2, .proxy.listen.text = {":1", 2}};
+	static const struct settings settings = {.proxy.listen.text = {":1", 2}};
 	char value[3 * PAIR_MAX];
 	struct http_field field = {.name = STR("Authorization")};
 

@@ -27,7 +27,6 @@ static int set_up(void **state)
 		.upstream = 1,
 		.retention_ms = 2 * DAY_MS,
 	};
-	desk->settings.version = 2;
 	desk->settings.upstreams = desk->upstreams;
 	desk->settings.upstream_count = 2;
 	desk->settings.actions = &desk->action;

@@ -34,7 +34,6 @@ static int set_up(void **state)
 	page->workers = calloc(WORKERS, sizeof(*page->workers));
 	assert_int_equal(faulty_store_open(&page->script, &env_machine, NULL, &page->gate.store),
 			 0);
-	page->settings.version = 2;
 	page->settings.data = STR("/nowhere-at-all");
 	page->hold.settings = &page->settings;
 	page->gate.hold = &page->hold;

@@ -26,7 +26,6 @@ static int set_up(void **state)
 
 	upstream.url.text = upstream.service = STR("https://a.test");
 	world->settings = (struct settings){
-		.version = 2,
 		.upstreams = &upstream,
 		.upstream_count = 1,
 		.outbox = {.attempts = 3, .first_pause_ms = 1000, .max_pause_ms = 600000},

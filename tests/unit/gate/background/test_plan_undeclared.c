@@ -8,8 +8,7 @@ enum { HOUR_MS = 3600000 };
 static bool may_resend(struct str action, bool is_retry)
 {
 	struct settings_upstream upstream = {.timeout_ms = 1000, .service = STR("https://a.test")};
-	const struct settings settings = {
-		.version = 2, .upstreams = &upstream, .upstream_count = 1};
+	const struct settings settings = {.upstreams = &upstream, .upstream_count = 1};
 	const struct policy policy = {
 		.settings = &settings,
 		.downstream_key = {.header = STR("Idempotency-Key"), .for_ms = HOUR_MS}};

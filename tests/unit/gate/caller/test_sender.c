@@ -11,8 +11,7 @@ static struct sender_comparison compare_with_released(int64_t destination, struc
 	const struct header_value released[] = {{{HEADER_FACT, STR("destination")}, STR("7")},
 						{{HEADER_UPSTREAM, STR("mcp:mail")}, STR("")}};
 	struct settings_upstream upstream = {.name = STR("mcp:mail")};
-	const struct settings settings = {
-		.version = 2, .upstreams = &upstream, .upstream_count = 1};
+	const struct settings settings = {.upstreams = &upstream, .upstream_count = 1};
 	const struct sender_rules rules = {&settings, &(struct action){.server = STR("mail")}};
 	const struct request_sender sender = {.destination = destination, .sources = &sources};
 	struct str stored, given;

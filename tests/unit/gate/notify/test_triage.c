@@ -13,7 +13,7 @@ enum { NOW_MS = 1000000, GRACE_MS = 60000, POLL_MS = 1000 };
 
 static int64_t send_ms(struct store_notice notice)
 {
-	static struct settings settings = {.version = 2};
+	static struct settings settings;
 
 	settings.notify.format = SETTINGS_NOTIFY_SLACK;
 	settings.notify.events = SETTINGS_NOTIFY_UNKNOWN;

@@ -23,7 +23,7 @@ static struct str note_of(const struct run_report *report)
 
 static void review(struct run_report *report, const char *reason)
 {
-	static const struct settings settings = {.version = 2};
+	static const struct settings settings;
 	struct store_attempt probe = {.by = ACTOR_RECONCILER, .note = str_from(reason)};
 	struct arena mem;
 	struct store_command find = {.mem = &mem,

@@ -5,7 +5,6 @@
 
 static struct settings_upstream upstream;
 static struct settings settings = {
-	.version = 2,
 	.tokens = {.header = {"X-Token", 7}},
 	.upstreams = &upstream,
 };
