@@ -149,9 +149,9 @@ upstreams:
     # graphql: [/graphql]
     # Adds to the top-level websockets, for this upstream only.
     # websockets: [/events]
-    # Undeclared routes where a repeat has a second effect, such as a PUT that appends. With
-    # proxy.listen, also list a GET route that the upstream runs like a POST. That GET then
-    # cannot bypass an action or `undeclared: deny`.
+    # Undeclared routes where a repeat has a second effect, such as a PUT that appends. Also
+    # list a GET route that the upstream runs like a POST. That GET then cannot bypass an
+    # action or `undeclared: deny`.
     # creates: [PUT /tickets/update_many]
     # Other prefixes of the same API. With [/api/v3], the route POST /issues also matches
     # POST /api/v3/issues. A probe uses the prefix of its write.
