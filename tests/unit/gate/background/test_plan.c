@@ -226,7 +226,7 @@ static void pauses_double_up_to_ten_minutes(void **state)
 	struct world *world = *state;
 
 	give_probe(world);
-	world->operation.updated_ms = NOW - HOUR;
+	world->operation.updated_ms = NOW - 2 * HOUR;
 	for (size_t i = 0; i < sizeof(pauses_ms) / sizeof(pauses_ms[0]); i++) {
 		int64_t pause_ms;
 
@@ -243,8 +243,9 @@ static void a_pause_is_no_longer_than_it_has_been_unknown(void **state)
 
 	give_probe(world);
 	world->operation.tries = 50;
+	world->operation.updated_ms = NOW - 600000; /* a tenth of it */
 	assert_in_range(plan_next_ms(&world->facts, MIDDLE), NOW + 59999, NOW + 60001);
-	world->facts.gained_ms = 30000;
+	world->facts.gained_ms = 570000;
 	assert_in_range(plan_next_ms(&world->facts, MIDDLE), NOW + 29999, NOW + 30001);
 	world->operation.updated_ms = NOW + 1000;
 	assert_in_range(plan_next_ms(&world->facts, MIDDLE), NOW + 4999, NOW + 5001);
@@ -258,6 +259,7 @@ static void a_pause_is_no_longer_than_since_it_was_sent(void **state)
 	give_key(world);
 	world->operation.tries = 50;
 	world->operation.updated_ms = NOW;
+	world->operation.sent_ms = NOW - 610000;
 	assert_in_range(plan_next_ms(&world->facts, MIDDLE), NOW + 60999, NOW + 61001);
 }
 
@@ -270,7 +272,7 @@ static void pauses_between_sendings_grow(void **state)
 	give_probe(world);
 	give_key(world);
 	world->operation.sent_ms = NOW - HOUR / 2;
-	world->operation.updated_ms = NOW - 5000;
+	world->operation.updated_ms = NOW - 15000;
 	world->operation.tries = 5;
 	assert_in_range(plan_next_ms(&world->facts, MIDDLE), NOW + 79999, NOW + 80001);
 }
