@@ -94,7 +94,6 @@ struct store_request_row {
 	enum operation_state state;
 	bool is_held;
 	bool is_refused; /* see attempt_is_refused() */
-	bool is_allowed; /* it was held, and a STORE_PERMIT followed; only with `run` */
 };
 
 /* STORE_REQUESTS. Rows come newest operation first. More may follow a full page. */

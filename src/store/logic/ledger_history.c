@@ -116,14 +116,8 @@ int ledger_requests(struct ledger *ledger, struct store_command *command)
 	requests->count = 0;
 	r = ledger->rows->list(ledger, command);
 	for (size_t i = 0; r == 0 && i < requests->count; i++) {
-		struct store_request_row *row = &requests->rows[i];
-		struct repeat_permit permit = {0};
-
-		if (!row->outcome)
-			row->outcome = OUTCOME_RUNNING;
-		if (row->is_held && requests->run.len)
-			r = alias_read(ledger, alias_permit(&row->id, &permit));
-		row->is_allowed = permit.at_ms >= row->at_ms;
+		if (!requests->rows[i].outcome)
+			requests->rows[i].outcome = OUTCOME_RUNNING;
 	}
 	return r == 0 && requests->run.len ? duplicates_count(ledger, command) : r;
 }
