@@ -188,6 +188,10 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 				  "This request may repeat a write from version 1 that no key "
 				  "identifies. It was not sent, but that write may have executed. "
 				  "The detail names the command that ends the hold."},
+	[PROBLEM_UPGRADE_REPEAT] = {"upgrade-repeat", 410, "Request repeats a write from version 1",
+				    ADVICE_STOP, 0,
+				    "This request matches a write that has ended, and was not "
+				    "sent. counterfoil op show has that write's outcome."},
 	[PROBLEM_BACKUP_FAILED] =
 		{"backup-failed", 409, "The backup cannot continue", ADVICE_STOP, 0,
 		 "The gateway has no snapshot for this backup. Run counterfoil backup again."},

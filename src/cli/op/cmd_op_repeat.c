@@ -37,7 +37,8 @@ const struct command command_op_repeat = {
 	.text = "Use --free-key when the effect of OP was undone, as with a voided payment. The\n"
 		"next write with its business key is then sent. The command itself sends "
 		"nothing.\n\n"
-		"Without --free-key, it lets the writes run that get upgrade-hold because of OP.\n"
+		"Without --free-key, it lets the writes run that get upgrade-hold or\n"
+		"upgrade-repeat because of OP.\n"
 		"If OP is unknown, check the upstream first, because both may take effect.\n",
 	.options = repeat_options,
 	.option_count = sizeof(repeat_options) / sizeof(repeat_options[0]),

@@ -12,6 +12,7 @@
 #include "gate/flow/face.h"
 #include "gate/flow/flow.h"
 #include "gate/policy.h"
+#include "gate/stored_v1/holds.h"
 #include "gate/upstream/ask.h"
 #include "gate/upstream/forward.h"
 #include "http/stream.h"
@@ -83,7 +84,7 @@ struct request {
 	struct pause_ticket *ticket; /* from the first claim on */
 	int64_t admit_until_ms;	     /* monotonic; 0: it has not met a pause */
 	bool is_paused;		     /* this step refused it */
-	const char *hold_detail;     /* why it may start no write; or NULL */
+	struct hold_refusal hold;    /* why it may start no write */
 	bool left_while_waiting;     /* its client, during the wait for an earlier attempt */
 
 	/* step_43_correct */

@@ -21,7 +21,7 @@ bool request_has_left(const struct request *request)
 	return request->is_gone || (request->face->has_left && request->face->has_left(request));
 }
 
-static const char *check_holds(struct request *request)
+static struct hold_refusal check_holds(struct request *request)
 {
 	const struct request_input *input = &request->input;
 	const struct held_request held = {
@@ -62,10 +62,10 @@ int step_admit_add_to_claim(struct request *request)
 		request->command.claim.declared->has_left =
 			request->left_while_waiting || request->is_gone;
 	if (holds_exist(request->policy.settings))
-		request->hold_detail = check_holds(request);
-	request->command.claim.is_held = request->hold_detail != NULL;
+		request->hold = check_holds(request);
+	request->command.claim.is_held = request->hold.problem != PROBLEM_NONE;
 	request->command.claim.must_not_send =
-		request->left_while_waiting || request->hold_detail ||
+		request->left_while_waiting || request->hold.problem ||
 		(pause_applies(ticket) &&
 		 !(request->policy.action && request->policy.action->is_outbox));
 	return 0;
@@ -108,8 +108,8 @@ static enum step admit(struct request *request, bool is_gone)
 
 enum step step_admit_start(struct request *request)
 {
-	if (request->hold_detail)
-		return not_sent(request, PROBLEM_UPGRADE_HOLD, request->hold_detail);
+	if (request->hold.problem)
+		return not_sent(request, request->hold.problem, request->hold.detail);
 	if (request->left_while_waiting)
 		return not_sent(request, PROBLEM_NOT_SENT,
 				"This retry was not sent, because its client stopped waiting for "

@@ -38,7 +38,6 @@ bool rejection_is_result(const struct request *request)
 	case PROBLEM_OUTCOME_UNKNOWN_NOW:
 	case PROBLEM_RESPONSE_NOT_RETAINED:
 	case PROBLEM_RESTORE_HOLD:
-	case PROBLEM_UPGRADE_HOLD:
 		return false;
 	case PROBLEM_NOT_SENT:
 		return request->is_paused;

@@ -3,6 +3,7 @@
 
 #include "core/rules/rule_facts.h"
 #include "core/token.h"
+#include "store/blocking.h"
 
 enum { READ_MEMORY = 16 * 1024 * 1024, UNREADABLE_MS = 10 * 1000 };
 
@@ -80,6 +81,12 @@ static bool may_repeat(const struct hold *hold, const struct held_request *reque
 	       has_fingerprint(write, request, mem);
 }
 
+static bool blocks_path(const struct gate *gate, const struct store_operation *write)
+{
+	return write->state == STATE_UNKNOWN ? blocking_end_ms(write) > env_wall_ms(gate->env)
+					     : hold_is_open(write);
+}
+
 /* Updates its stage. If the store cannot tell, the hold stays as it was. */
 static enum operation_state read_state(struct gate *gate, struct hold *hold)
 {
@@ -97,8 +104,10 @@ static enum operation_state read_state(struct gate *gate, struct hold *hold)
 	} else if (!page.count || page.last != hold->key.op || !page.keys->remembered_by) {
 		hold->stage = HOLD_ENDED;
 	} else {
-		state = page.keys->write->state;
-		hold->stage = hold_is_open(page.keys->write) ? HOLD_OPEN : HOLD_EXECUTED;
+		const struct store_operation *write = page.keys->write;
+
+		state = record_is_running_job(write) ? STATE_COMPLETED : write->state;
+		hold->stage = blocks_path(gate, write) ? HOLD_PATH : HOLD_REQUEST;
 	}
 	arena_fini(&mem);
 	return state;
@@ -106,26 +115,26 @@ static enum operation_state read_state(struct gate *gate, struct hold *hold)
 
 static struct str explain(const struct hold *hold, enum operation_state state, struct arena *mem)
 {
+	const char *end = state == STATE_COMPLETED ? "has executed" : "has failed";
 	char id[OPERATION_ID_TEXT + 1];
 
 	operation_id_write(&hold->key.write->id, id);
-#define HELD "This request was not sent, because it may repeat %s from version 1, "
-	if (hold->stage == HOLD_EXECUTED && hold->key.remembered_by == REMEMBERED_BY_CLIENT_KEY)
+#define HELD  "This request was not sent, because it may repeat %s from version 1, "
+#define ENDED HELD "which %s. Do not retry it. "
+	if (!operation_is_open(state) && hold->key.remembered_by == REMEMBERED_BY_CLIENT_KEY)
+		return arena_printf(mem, ENDED "For another write, use a new idempotency key.", id,
+				    end);
+	if (!operation_is_open(state))
 		return arena_printf(
-			mem, HELD "which has ended. For another write, use a new idempotency key.",
-			id);
-	if (hold->stage == HOLD_EXECUTED)
-		return arena_printf(mem,
-				    HELD "which has ended. To send it again, an operator runs "
-					 "`counterfoil op repeat %s`.",
-				    id, id);
+			mem, ENDED "To send it again, an operator runs `counterfoil op repeat %s`.",
+			id, end, id);
 	if (state == STATE_RUNNING)
 		return arena_printf(mem, HELD "which is in flight. Retry it.", id);
 	if (state == STATE_UNKNOWN)
 		return arena_printf(mem,
-				    HELD "whose outcome is unknown. An operator checks the "
-					 "upstream, and runs `counterfoil op resolve %s --did-not "
-					 "--why TEXT`, or the same with --happened.",
+				    HELD "whose outcome is unknown. An operator checks it, and "
+					 "runs `counterfoil op resolve %s --did-not --why TEXT`, "
+					 "or --happened.",
 				    id, id);
 	return arena_printf(mem,
 			    HELD "which the gateway may still send. Wait for that, or an operator "
@@ -133,22 +142,23 @@ static struct str explain(const struct hold *hold, enum operation_state state, s
 			    id, id);
 }
 
-const char *holds_check(struct gate *gate, const struct held_request *request, struct arena *mem)
+struct hold_refusal holds_check(struct gate *gate, const struct held_request *request,
+				struct arena *mem)
 {
 	for (struct hold *hold = request->policy->settings->known_keys->holds; hold;
 	     hold = hold->next) {
 		enum operation_state state;
-		struct str detail;
 
 		if (!covers(hold, request, mem) ||
-		    (hold->stage == HOLD_EXECUTED && !may_repeat(hold, request, mem)))
+		    (hold->stage == HOLD_REQUEST && !may_repeat(hold, request, mem)))
 			continue;
 		state = read_state(gate, hold);
 		if (hold->stage == HOLD_ENDED ||
-		    (hold->stage == HOLD_EXECUTED && !may_repeat(hold, request, mem)))
+		    (hold->stage == HOLD_REQUEST && !may_repeat(hold, request, mem)))
 			continue;
-		detail = explain(hold, state, mem);
-		return detail.at ? detail.at : "This request was not sent. Retry it.";
+		return (struct hold_refusal){operation_is_open(state) ? PROBLEM_UPGRADE_HOLD
+								      : PROBLEM_UPGRADE_REPEAT,
+					     explain(hold, state, mem).at};
 	}
-	return NULL;
+	return (struct hold_refusal){0};
 }

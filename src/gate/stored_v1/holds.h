@@ -1,8 +1,11 @@
 /*
  * Holds the writes that could be retries of an open version 1 write which no key will find.
  *
- * While that write is open, a hold covers its upstream, method and path. Once it has executed, only
- * the same request is held, for as long as version 1 would have remembered it.
+ * While that write is open, a hold covers its upstream, method and path. After that, or after the
+ * time for which version 1 let an unknown write block, it covers only the same request.
+ *
+ * If the write has ended, the refusal is final. A client that went on retrying would outlast
+ * version 1's memory of the write, and repeat it.
  */
 #ifndef GATE_STORED_V1_HOLDS_H
 #define GATE_STORED_V1_HOLDS_H
@@ -11,8 +14,9 @@
 #include "gate/gate.h"
 #include "gate/known_keys.h"
 #include "gate/policy.h"
+#include "gate/problem.h"
 
-enum hold_stage { HOLD_OPEN, HOLD_EXECUTED, HOLD_ENDED };
+enum hold_stage { HOLD_PATH, HOLD_REQUEST, HOLD_ENDED };
 
 /* In the settings' memory. */
 struct hold {
@@ -32,6 +36,11 @@ struct held_request {
 	struct fingerprint_request content; /* without account and action; body.at NULL: unread */
 };
 
+struct hold_refusal {
+	enum problem problem; /* PROBLEM_NONE: the write may be sent */
+	const char *detail;
+};
+
 static inline bool holds_exist(const struct settings *settings)
 {
 	return settings->known_keys && settings->known_keys->holds;
@@ -47,9 +56,10 @@ static inline bool hold_is_open(const struct store_operation *write)
 bool holds_concern(const struct held_request *request, struct arena *mem);
 
 /*
- * The detail of its PROBLEM_UPGRADE_HOLD, in `mem` or constant; NULL if it may be sent.
+ * PROBLEM_UPGRADE_HOLD or PROBLEM_UPGRADE_REPEAT, with a detail in `mem` or none.
  * Any worker. Only a request that a hold covers waits for the store, to see whether it has ended.
  */
-const char *holds_check(struct gate *gate, const struct held_request *request, struct arena *mem);
+struct hold_refusal holds_check(struct gate *gate, const struct held_request *request,
+				struct arena *mem);
 
 #endif

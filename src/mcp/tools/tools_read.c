@@ -132,12 +132,12 @@ static bool refuse_if_held(struct mcp_call *call, struct str key)
 					   .has_query = head->parts.has_query,
 					   .content_type = headers_value(head, STR("Content-Type")),
 					   .body = request->body.len ? request->body : STR("")}};
-	const char *detail =
+	const struct hold_refusal refusal =
 		holds_check(call->session->hub->worker->gate, &held, &call->request_mem);
 
-	if (detail)
-		mcp_tools_refuse(call, PROBLEM_UPGRADE_HOLD, detail);
-	return detail != NULL;
+	if (refusal.problem)
+		mcp_tools_refuse(call, refusal.problem, refusal.detail);
+	return refusal.problem != PROBLEM_NONE;
 }
 
 void mcp_read_begin(struct mcp_call *call)

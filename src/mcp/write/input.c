@@ -178,6 +178,7 @@ static void read_wrapped(struct mcp_call *call, struct request_input *input)
 	struct str body = SPAN_AT(call->message.params, "arguments");
 	struct str upstream = arena_printf(&editor->mem, SETTINGS_MCP_PREFIX "%s", server.at);
 	const struct action *declared = settings_tool_action(settings, server, call->tool);
+	struct hold_refusal hold;
 	const char *refusal;
 	const struct action *action = action_with_approval(call, declared, &refusal);
 	struct request *request = call->request;
@@ -212,8 +213,8 @@ static void read_wrapped(struct mcp_call *call, struct request_input *input)
 				 "an action for this tool, or list a read tool under `read:` in "
 				 "mcp_servers.");
 	else if (!action && !(settings->protects_keyed && mcp_write_is_identified(call)) &&
-		 (refusal = mcp_call_hold(call, call->tool, request->mem)))
-		mcp_write_refuse(request, PROBLEM_UPGRADE_HOLD, refusal);
+		 (hold = mcp_call_hold(call, call->tool, request->mem)).problem)
+		mcp_write_refuse(request, hold.problem, hold.detail);
 }
 
 static void read_intercepted(struct mcp_call *call, struct request_input *input)

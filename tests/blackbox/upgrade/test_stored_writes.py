@@ -55,6 +55,10 @@ def is_held(site, **request):
     return site.pay(**request) != 'sent' and 'upgrade-hold' in site.said
 
 
+def is_refused_for_good(site, **request):
+    return site.pay(**request) not in ('sent', 503) and 'upgrade-repeat' in site.said and 'has executed' in site.said
+
+
 def follow_advice(site, command):
     """Pastes that command from the last response."""
     site.op(*shlex.split(re.search(f'`counterfoil op ({command} .*?)`', site.said)[1]))
@@ -100,10 +104,10 @@ def test_idempotency_key_replays_under_a_new_action(site, rules):
 
 @pytest.mark.parametrize('name', ['run-keyed', 'run-keyed-undeclared'])
 @pytest.mark.parametrize('rules', [None, {}, BY_INVOICE], ids=['undeclared', 'idempotency-key', 'business-key'])
-def test_retry_with_a_renewed_token_is_held_under_other_names(site, rules):
+def test_retry_with_a_renewed_token_is_refused_under_other_names(site, rules):
     for invoice in 'BC':
         begin(site, KEYED if rules is None else declared(site, **rules))
-        assert is_held(site, token='second', key='k1')
+        assert is_refused_for_good(site, token='second', key='k1')
         assert [site.pay(key='k1'), site.pay('second', invoice=invoice)] == ['replayed', 'sent']
 
 
@@ -230,16 +234,34 @@ def test_unknown_write_holds_its_path_until_it_is_resolved(site, settings):
 
 @pytest.mark.parametrize('name', UNKNOWN)
 @pytest.mark.parametrize('has_action', [False, True])
-def test_write_that_happened_holds_only_its_retry(site, has_action):
+def test_write_that_happened_refuses_only_its_retry(site, has_action):
+    """A client that was told to retry would go on until the write had expired, and repeat it."""
     settings = declared(site, **BY_INVOICE) if has_action else RECORD
     retry = {'key': ''} | ({'reply': {'result': 'unclear'}} if site.entrance == 'wrapped' else {})
     begin(site, settings)
-    site.op('resolve', operation(site)['id'], '--happened', '--why', 'checked')
-    assert site.pay(key='', invoice='B') == 'sent' and is_held(site, **retry)
-    begin(site, settings)
     assert is_held(site, **retry)
+    site.op('resolve', operation(site)['id'], '--happened', '--why', 'checked')
+    assert site.pay(key='', invoice='B') == 'sent' and is_refused_for_good(site, **retry)
+    begin(site, settings)
+    assert is_refused_for_good(site, **retry)
     follow_advice(site, 'repeat')
     assert site.pay(**retry) == 'sent'
+
+
+@pytest.mark.parametrize('name, seconds_later, other', [
+    ('run-unknown-file', 540, 503), ('run-unknown-file', 660, 'sent')])
+def test_unknown_write_holds_its_path_only_while_it_needs_an_operator(site, other):
+    begin(site, RECORD)
+    assert bool(site.op('list', '--needs-operator')['operations']) == (other == 503)
+    assert site.pay(key='', invoice='B') == other and is_held(site, key='')
+
+
+@pytest.mark.parametrize('name', ['run-unknown'])
+@pytest.mark.parametrize('has_action', [False, True])
+def test_report_of_a_run_names_the_command_that_ends_a_hold(site, has_action):
+    file = site.configure(**moved(site, declared(site, **BY_INVOICE) if has_action else RECORD))
+    ran = site.under(file, ['curl', '-so', '/dev/null', '--json', '{"invoice": "B"}', site.upstream.url + PATH])
+    assert 'counterfoil op resolve op_' in ' '.join(ran.stderr.split())
 
 
 @pytest.mark.parametrize('name', ['serve-keyed-unknown'])
@@ -249,7 +271,7 @@ def test_unknown_write_with_a_key_is_held_only_if_the_file_misses_that(site):
     assert not reload(site.gate, moved(site, RECORD))
     assert is_held(site, key='k1')
     site.op('resolve', operation(site)['id'], '--happened', '--why', 'checked')
-    assert is_held(site, key='k1') and site.pay(key='k3') == 'sent'
+    assert is_refused_for_good(site, key='k1') and site.pay(key='k3') == 'sent'
 
 
 @pytest.mark.parametrize('name', ['serve-approval', 'serve-outbox'])
@@ -266,7 +288,7 @@ def test_write_that_is_approved_after_the_move_is_sent_once(site):
     begin(site, RECORD | {'actions': {'payments': ROUTE | BY_INVOICE | APPROVAL}})
     approve(site)
     eventually(lambda: operation(site)['state'] == 'completed')
-    assert is_held(site, key='') and site.upstream.effects() == 1
+    assert is_refused_for_good(site, key='') and site.upstream.effects() == 1
 
 
 @pytest.mark.parametrize('name, seconds_later', [('serve-keyed-approval', 5), ('serve-keyed-outbox', 120)])

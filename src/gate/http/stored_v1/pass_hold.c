@@ -11,7 +11,7 @@ bool pass_hold(struct worker *worker, struct exchange *exchange, const struct po
 	       void (*route)(struct worker *, struct exchange *))
 {
 	const struct http_request *http = &exchange->request;
-	struct problem_facts refusal = {.problem = PROBLEM_UPGRADE_HOLD, .after_s = -1}, unused;
+	struct problem_facts unused;
 	struct held_request held = {
 		policy,
 		headers_value(http, policy->settings->tokens.header),
@@ -22,6 +22,7 @@ bool pass_hold(struct worker *worker, struct exchange *exchange, const struct po
 		 .content_type = headers_value(http, STR("Content-Type")),
 		 .content_encoding = headers_value(http, STR("Content-Encoding")),
 		 .body = exchange->body_text.len ? exchange->body_text : STR("")}};
+	struct hold_refusal refusal;
 	struct caller caller;
 
 	if (!holds_concern(&held, &exchange->mem) ||
@@ -33,8 +34,11 @@ bool pass_hold(struct worker *worker, struct exchange *exchange, const struct po
 	}
 	if (held.key.len)
 		(void)token_read_text(held.key, &exchange->mem, &held.key, &unused.detail);
-	refusal.detail = holds_check(worker->gate, &held, &exchange->mem);
-	if (refusal.detail)
-		status_refuse_with(worker, exchange, &refusal);
-	return refusal.detail != NULL;
+	refusal = holds_check(worker->gate, &held, &exchange->mem);
+	if (refusal.problem)
+		status_refuse_with(worker, exchange,
+				   &(struct problem_facts){.problem = refusal.problem,
+							   .detail = refusal.detail,
+							   .after_s = -1});
+	return refusal.problem != PROBLEM_NONE;
 }

@@ -216,7 +216,7 @@ static struct hold *add_hold(struct unkeyed *it, const struct live_key *key,
 	hold->key.remembered_by = key->remembered_by;
 	hold->is_incomparable = write->action.len && !(action && action->field_count) &&
 				str_contains(write->summary, STR("\"fields\":{\""));
-	hold->stage = hold_is_open(write) ? HOLD_OPEN : HOLD_EXECUTED;
+	hold->stage = hold_is_open(write) ? HOLD_PATH : HOLD_REQUEST;
 	place(hold, upstream, &settings->mem);
 	hold->next = it->load->keys->holds;
 	it->load->keys->holds = hold;

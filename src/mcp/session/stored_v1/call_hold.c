@@ -1,9 +1,7 @@
 /* Describes a tool call as the flow would (see call_hold.h). */
 #include "mcp/session/stored_v1/call_hold.h"
 
-#include "gate/stored_v1/holds.h"
-
-const char *mcp_call_hold(const struct mcp_call *call, struct str tool, struct arena *mem)
+struct hold_refusal mcp_call_hold(const struct mcp_call *call, struct str tool, struct arena *mem)
 {
 	const struct settings *settings = mcp_settings(call->session);
 	const char *server = call->session->hello.name;
@@ -12,13 +10,13 @@ const char *mcp_call_hold(const struct mcp_call *call, struct str tool, struct a
 	struct policy policy;
 
 	if (!holds_exist(settings))
-		return NULL;
+		return (struct hold_refusal){0};
 	policy = policy_of_tool(settings, NULL, &mcp_transport,
 				arena_printf(mem, SETTINGS_MCP_PREFIX "%s", server));
 	held.policy = &policy;
 	held.content.path = tool_call_path(str_from(server), tool, mem);
 	if (!policy.server.at || !held.content.path.at)
-		return MEMORY_EXHAUSTED;
+		return (struct hold_refusal){PROBLEM_UPGRADE_HOLD, MEMORY_EXHAUSTED};
 	if (call->message.params.len) {
 		struct str arguments = SPAN_AT(call->message.params, "arguments");
 
@@ -34,7 +32,7 @@ bool mcp_call_is_held(const struct mcp_call *call, struct str tool)
 	bool is_held;
 
 	arena_init(&mem, mcp_settings(call->session)->limits.request_memory);
-	is_held = mcp_call_hold(call, tool, &mem) != NULL;
+	is_held = mcp_call_hold(call, tool, &mem).problem != PROBLEM_NONE;
 	arena_fini(&mem);
 	return is_held;
 }
