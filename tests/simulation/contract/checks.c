@@ -246,8 +246,7 @@ bool is_turned_away(const struct submission *request)
 	       has_problem(request, "other-caller") || has_problem(request, "key-reused") ||
 	       has_problem(request, "request-differs") || has_problem(request, "lock-held") ||
 	       has_problem(request, "budget-exceeded") || is_paused(request) ||
-	       is_repeat_refusal(request) || is_cap_refusal(request) ||
-	       has_problem(request, "upgrade-hold") || has_problem(request, "upgrade-repeat");
+	       is_repeat_refusal(request) || is_cap_refusal(request);
 }
 
 /* After a part of a key was removed, the key can have a completed write and an open one. */
