@@ -211,7 +211,8 @@ def test_probe_does_not_carry_the_operation_header(endpoint, upstream):
     api = endpoint('probed')
     api.finds({'id': 'found', 'name': 'Pump leaks'})
     api.plan(drop(True))
-    api.wait(api.post(headers=[('X-TC-Action', 'CreateTicket'), ('Stripe-Account', 'acct_1')]), 'completed')
+    headers = [('X-TC-Action', 'CreateTicket'), ('Stripe-Account', 'acct_1')]
+    api.wait(api.post(headers=headers), 'completed', headers)
     probed = upstream.last(api.find)
     assert (probed.get('X-TC-Action'), probed.get('Stripe-Account'), api.effects) == (None, 'acct_1', 1)
 
