@@ -173,8 +173,7 @@ static void not_sent(struct errand *errand, int retry_after_s, const char *why)
 	uint32_t tries = errand->operation->tries ? errand->operation->tries : 1;
 
 	if (errand->finish_by_ms) { /* only its deadline limits the attempts */
-		errand->wait.until_ms =
-			retry_after_end_ms(retry_after_s, now_ms(errand));
+		errand->wait.until_ms = retry_after_end_ms(retry_after_s, now_ms(errand));
 		errand->next_ms = MAX(finish_backoff_ms(errand), errand->wait.until_ms);
 		conclude(errand, EVENT_NOT_SENT, why);
 		return;
@@ -321,8 +320,7 @@ static void lost_sight(struct errand *errand, const char *why)
 		.now_ms = now_ms(errand),
 	};
 
-	errand->wait.until_ms =
-		retry_after_end_ms(errand->forward.retry_after_s, facts.now_ms);
+	errand->wait.until_ms = retry_after_end_ms(errand->forward.retry_after_s, facts.now_ms);
 	if (refuses_retry(errand))
 		errand->next_ms = INT64_MAX;
 	else if (is_duplicate(errand))

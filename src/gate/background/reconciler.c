@@ -302,8 +302,8 @@ static void asked(struct ask *ask)
 {
 	struct trial *trial = ask->owner;
 
-	trial->throttled_ms = retry_after_end_ms(ask->retry_after_s,
-						 background_wall_ms(trial->background));
+	trial->throttled_ms =
+		retry_after_end_ms(ask->retry_after_s, background_wall_ms(trial->background));
 	if (ask->status == 429 || trial->resolution)
 		throttle(trial, trial->throttled_ms);
 	background_asked(trial->background, ask);

@@ -65,9 +65,9 @@ static void give_up_if_last(struct request *request)
 
 static struct retry_after asked_wait(const struct request *request)
 {
-	return (struct retry_after){
-		.until_ms = retry_after_end_ms(request->forward.retry_after_s,
-					       env_wall_ms(request->loop->env))};
+	return (struct retry_after){.until_ms =
+					    retry_after_end_ms(request->forward.retry_after_s,
+							       env_wall_ms(request->loop->env))};
 }
 
 /* When the gate sees to it by itself, should that be needed: 0 is never. */
