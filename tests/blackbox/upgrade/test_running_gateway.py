@@ -183,6 +183,7 @@ def test_busy_gateway_of_0_10_0_is_named_and_stop_ends_it(shell, file, connect, 
 
 @pytest.mark.long  # it builds the release
 def test_serve_of_0_10_0_must_be_restarted(shell, file, release_0_10_0):
+    shell.data.parent.mkdir(parents=True, exist_ok=True)
     serve = subprocess.Popen([release_0_10_0, 'serve', *file, '--listen', '127.0.0.1:0', '--admin', '127.0.0.1:0'],
                              stdout=subprocess.PIPE)
     shell.processes.append(serve)
