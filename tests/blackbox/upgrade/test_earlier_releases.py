@@ -83,7 +83,7 @@ def test_lost_write_of_0_5_0_is_not_sent_with_a_new_token(opened):
     assert 'idempotency key' in site.refusal(site.file(RECORD))
     site.begin(site.file(KEYED))
     assert [post(site, '/payments', {'Authorization': f'Bearer {token}', 'Idempotency-Key': 'invoice-1'}, {})
-            for token in ('first', 'second')] == ['replayed', 503]
+            for token in ('first', 'second')] == ['replayed', 410]
 
 
 @pytest.mark.parametrize('archive, folder, data, cause', [

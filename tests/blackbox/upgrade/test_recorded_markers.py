@@ -47,7 +47,7 @@ def test_an_unknown_write_is_found_by_its_marker(tmp_path: pathlib.Path, profile
         stack.callback(gate.stop)
         gate.start()
         eventually(lambda: gate.operator('/api/operations').json()['operations'][0]['state'] == 'completed')
-        assert gate.post(path, json=body).slug == 'upgrade-hold'  # it had no idempotency key
+        assert gate.post(path, json=body).slug == 'upgrade-repeat'  # it had no idempotency key
         shown = gate.get(listed).body
         assert b'Pump leaks' in shown and b'counterfoil' not in shown
         assert 'POST' not in [seen.method for seen in api.seen(path)]
