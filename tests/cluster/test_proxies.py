@@ -97,7 +97,8 @@ def has_established_connection(gateway):
 
 
 def test_the_example_haproxy_lets_a_lost_mcp_result_replay(cluster, site):
-    gateway = site.start(**shared(cluster), threads=1).gate
+    # At its stop, the gateway waits up to drain_timeout for a balancer that is gone by then.
+    gateway = site.start(**shared(cluster), threads=1, limits={'drain_timeout': '2s'}).gate
     variables = {f'{name}{n}': value for n in (1, 2, 3) for name, value in (
         ('GATEWAY', f'127.0.0.1:{gateway.port}'), ('ADMIN_PORT', str(gateway.admin_port)))}
     with haproxy(ROOT / 'examples' / 'cluster' / 'haproxy.cfg', **variables) as port:
