@@ -191,7 +191,8 @@ def test_wrapper_exits_1_and_leaves_no_process(shell, victim):
     ((*HOST, '--wrap', '--', 'https://localhost/mcp'), "a remote server's requests cannot be intercepted"),
 ])
 def test_wrong_options_start_nothing(shell, options, message):
-    ran = shell.run('mcp', *options)
+    file = shell.configure(version=2) if '--wrap' in options else ()
+    ran = shell.run('mcp', *file, *options)
     assert (ran.returncode, ran.stdout) == (2, '') and message in ran.stderr
     assert not (shell.data / 'lock').exists()
 
