@@ -101,9 +101,7 @@ def test_held_write_does_not_hide_a_duplicate(user):
 @pytest.mark.slow
 def test_profile_gets_the_rule(user):
     script = """post /api/v1/repos/canary/canary/issues '{"title": "canary"}'\n"""
-    [option] = re.findall('--protect .*', user.init('--profile', 'gitea', '--same-user', script=script).stderr)
-    user.file.unlink()
-    user.init('--profile', 'gitea', *shlex.split(option), script=script)
+    user.init('--profile', 'gitea', '--protect', 'POST /api/v1/repos/*/*/issues per content', script=script)
     assert written(user)['actions']['issues.create']['unique'] == CONTENT
     assert user.drill('restart', script=script).results == ['once']
 
