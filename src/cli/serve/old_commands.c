@@ -82,6 +82,16 @@ static int print_for(const struct command_call *call, const char *lead)
 	for (size_t i = 0; i < call->value_count; i++)
 		add_option(&init, str_from(call->command->options[call->values[i].option].name),
 			   call->values[i].value);
+	for (size_t i = 0; i < call->command->option_count; i++) {
+		const struct command_option *option = &call->command->options[i];
+
+		if (!call->options[i] ||
+		    !name_is_among(str_from(option->name), "--same-user --max-wait --output"))
+			continue;
+		buf_printf(&init.rules, " %s", option->name);
+		if (option->value)
+			buf_printf(&init.rules, " %s", SHELL_WORD(call->options[i]));
+	}
 	return print_command(&init, lead);
 }
 

@@ -96,7 +96,7 @@ def test_task_secret_is_refused(user):
     assert 'run --gateway' in error and 'sixteen' not in error
 
 
-@pytest.mark.parametrize('options', [(), ('--idempotent', PAY)])
+@pytest.mark.parametrize('options', [(), ('--idempotent', PAY), ('--same-user', '--max-wait', '3s')])
 def test_init_in_a_script_needs_protect(user, options):
     error = refusal(user, 'init', '--host', user.api.host, *options)
     assert advised_init(error) == ['init', '--host', user.api.host, *options, '--protect', 'POST /PATH by FIELD']
