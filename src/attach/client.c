@@ -73,14 +73,17 @@ bool attach_is_background(int directory)
 	return is_background;
 }
 
-bool attach_has_serve(const char *data)
+bool attach_choose_serve(struct attach_client *attach, const char *data)
 {
-	int directory = open(data, O_PATH | O_DIRECTORY | O_CLOEXEC);
+	bool is_possible = data && !getenv(ATTACH_DRILL_VARIABLE);
+	int directory = is_possible ? open(data, O_PATH | O_DIRECTORY | O_CLOEXEC) : -1;
 	bool has_serve = directory >= 0 && attach_is_store_locked(directory) &&
 			 !attach_is_background(directory);
 
 	if (directory >= 0)
 		close(directory);
+	if (has_serve)
+		attach->may_start = false;
 	return has_serve;
 }
 

@@ -35,8 +35,11 @@ enum attach_status attach_connect(struct attach_client *attach);
  */
 enum attach_status attach_stop(struct attach_client *attach);
 
-/* Whether `counterfoil serve` is running on this data directory. */
-bool attach_has_serve(const char *data);
+/*
+ * Whether `counterfoil serve` runs on `data`, which may be NULL. If so, the client never starts a
+ * gateway in its place. A drill has its own gateway.
+ */
+bool attach_choose_serve(struct attach_client *attach, const char *data);
 
 /* By gate.json, which every release writes. False for `counterfoil serve`. */
 bool attach_is_background(int directory);

@@ -250,10 +250,8 @@ static int check_has_file(const struct command_call *call, const struct server_p
 
 	if (proxy->config || (!has_rules && getenv(ATTACH_DRILL_VARIABLE) && !run_file))
 		return EXIT_DONE;
-	if (!getenv(ATTACH_DRILL_VARIABLE) && data && attach_has_serve(data)) {
-		attach->may_start = false;
+	if (attach_choose_serve(attach, data))
 		return EXIT_DONE;
-	}
 	if (!proxy->command)
 		command_message("mcp needs --config, because only a file declares writes; start "
 				"from `counterfoil config example`");

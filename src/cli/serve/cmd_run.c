@@ -248,10 +248,8 @@ static int check_has_file(const struct command_call *call, struct attach_client 
 	if (call->options[OPTION_CONFIG] ||
 	    (getenv(ATTACH_DRILL_VARIABLE) && !getenv(RUN_CONFIG_VARIABLE)))
 		return EXIT_DONE;
-	if (!getenv(ATTACH_DRILL_VARIABLE) && data && attach_has_serve(data)) {
-		attach->may_start = false;
+	if (attach_choose_serve(attach, data))
 		return EXIT_DONE;
-	}
 	for (size_t option = 0; option < OPTION_CONFIG; option++) {
 		if (!call->options[option])
 			continue;
