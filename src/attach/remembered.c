@@ -9,7 +9,6 @@
 
 #include "attach/client.h"
 #include "base/buf.h"
-#include "config/version.h"
 
 #include <fcntl.h>
 #include <stdio.h>
@@ -43,14 +42,6 @@ static void read_record(const char *data, struct remembered *out)
 		fields[i] = i ? fields[i - 1] + strlen(fields[i - 1]) + 1 : out->text;
 	if (strcmp(fields[MARK], MARK_TEXT) != 0)
 		fields[CONFIG] = fields[UPSTREAM] = "";
-	if (!fields[OLD_CONFIG][0] || !file_is_version_2(fields[OLD_CONFIG], NULL))
-		return;
-	/* The file was upgraded in place. */
-	if (!fields[CONFIG][0]) {
-		fields[CONFIG] = fields[OLD_CONFIG];
-		fields[UPSTREAM] = fields[OLD_UPSTREAM];
-	}
-	fields[OLD_CONFIG] = "";
 }
 
 bool attach_background_config(const char *data, struct attach_hello *out)

@@ -7,7 +7,7 @@
 
 #include "attach/control.h"
 
-/* Whether the directory remembers a file that still needs `config upgrade`; then `out` names it. */
+/* Whether an earlier release applied a file to commands that named none; then `out` names it. */
 bool attach_remembers_old_file(const char *data, char out[PATH_MAX]);
 
 /*

@@ -5,6 +5,7 @@
 #include "cli/local_gateway.h"
 #include "config/mcp.h"
 #include "config/project.h"
+#include "config/version.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -200,11 +201,13 @@ static int check_last_file(const char *data, const struct attach_hello *last)
 	char old[PATH_MAX];
 
 	if (attach_remembers_old_file(data, old)) {
-		command_message(
-			"%s protected this command until now, but lacks `version: 2`; convert "
-			"it with `counterfoil config upgrade FILE` and pass it with --config, or "
-			"delete %s/" ATTACH_FILE " to go without it",
-			old, data);
+		command_message("%s protected this command until now; %spass it with --config, or "
+				"delete %s/" ATTACH_FILE " to go without it",
+				old,
+				file_is_version_2(old, NULL)
+					? ""
+					: "convert it with `counterfoil config upgrade FILE` and ",
+				data);
 		return EXIT_USAGE;
 	}
 	if (last->config[0])

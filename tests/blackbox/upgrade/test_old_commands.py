@@ -116,6 +116,10 @@ def test_run_is_refused_while_its_directory_remembers_an_old_file(user):
     (data / 'attach').write_text(f'{user.file}\0\0{data}\0')
     error = refusal(user, 'run', '--data', data)
     assert str(user.file) in error and 'config upgrade' in error and f'{data}/attach' in error
+    user.file.write_text(user.run('config', 'upgrade', user.file).stdout)
+    assert user.run('run', '--config', user.file, '--data', data, '--', 'true').returncode == 0
+    error = refusal(user, 'run', '--data', data)  # another job, which still lacks the option
+    assert str(user.file) in error and '--config' in error and 'config upgrade' not in error
     (data / 'attach').unlink()
     assert user.run('run', '--data', data, '--', 'true').returncode == 0
 
