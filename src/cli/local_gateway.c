@@ -36,7 +36,7 @@ const char *local_named_directory(void)
 /* XDG_STATE_HOME is ignored: MCP clients remove it from a server's environment. */
 const char *local_user_directory(void)
 {
-	static const char suffix[] = "/.local/state/counterfoil/gate";
+	static const char suffix[] = LOCAL_USER;
 	static char path[PATH_MAX];
 	size_t len = sizeof(path) - sizeof(suffix);
 

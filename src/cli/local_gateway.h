@@ -7,6 +7,7 @@
 #define LOCAL_DIRECTORY "./counterfoil-data"
 #define LOCAL_FILE	"counterfoil.yaml"
 /* Below the home directory: the parent of the data directories that `init` chooses. */
+#define LOCAL_USER	"/.local/state/counterfoil/gate"
 #define LOCAL_PROJECTS	"/.local/state/counterfoil/projects/"
 
 /* The value of COUNTERFOIL_DATA; NULL if it is unset or empty. */

@@ -137,7 +137,8 @@ static int declare(const struct command_call *call, const char *file, struct fou
 	only_adds = host_is_file(file) && found->has_file_in_use;
 	if (!only_adds && init_output_check(call->command, file) != EXIT_DONE)
 		return EXIT_USAGE;
-	if (!rules || !list_tools(call, rules, found) || !choose_tools(call, rules, hold, found)) {
+	if (!rules || !list_tools(call, rules, found) || !choose_tools(call, rules, hold, found) ||
+	    !tool_rules_keep_approvals(found)) {
 		command_message("no file was written");
 		return EXIT_NOT_SO;
 	}

@@ -41,6 +41,13 @@ static struct found_server *add_server(struct reading *reading, const struct rew
 	if (!reading->file->config.len && has_config)
 		reading->file->config = editor_copy(&found->editor, entry->config);
 	found->has_file_in_use |= has_config;
+	found->uses_user_store |=
+		entry->options && !entry->config.len && !rewrite_option(entry, "--data").len;
+	for (const struct document_node *pattern = NULL;
+	     *link && (pattern = rewrite_next_option(entry, "--approve", pattern));)
+		(*link)->approved =
+			arena_printf(&found->editor.mem, "%.*s%.*s\n", STR_ARG((*link)->approved),
+				     STR_ARG(pattern->text));
 	return *link;
 }
 

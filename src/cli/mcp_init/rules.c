@@ -277,6 +277,35 @@ static bool has_match(const struct tool_rule *rule, const struct found *found)
 	return false;
 }
 
+static bool is_approved(struct str patterns, const struct found_tool *tool, struct arena *mem)
+{
+	struct str pattern;
+
+	while (patterns.len && str_split(&patterns, '\n', &pattern)) {
+		if (fnmatch(arena_str(mem, pattern).at, tool->name.at, FNM_CASEFOLD) == 0)
+			return true;
+	}
+	return false;
+}
+
+bool tool_rules_keep_approvals(struct found *found)
+{
+	struct arena *mem = &found->editor.mem;
+	struct tool_rule *rule = arena_alloc(mem, sizeof(*rule));
+
+	if (!rule || tool_rule_read(STR("*/*"), true, mem, rule))
+		return false;
+	for (const struct found_server *server = found->servers; server; server = server->next) {
+		for (struct found_tool *tool = server->tools; tool; tool = tool->next) {
+			if (!is_approved(server->approved, tool, mem))
+				continue;
+			tool->rule = tool->rule ? tool->rule : rule;
+			tool->needs_approval = true;
+		}
+	}
+	return !found->editor.has_failed;
+}
+
 bool tool_rules_apply(const struct tool_rule *rules, size_t count, struct found *found)
 {
 	bool is_valid = true;

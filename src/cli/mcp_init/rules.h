@@ -29,6 +29,9 @@ void tool_rules_pick(const struct tool_rule *rules, size_t count, struct found *
 /* Gives each matching tool its rule, and checks its fields. False after a message. */
 bool tool_rules_apply(const struct tool_rule *rules, size_t count, struct found *found);
 
+/* A wrapper's --approve refuses a tool until its action has an approval, so this adds one. */
+bool tool_rules_keep_approvals(struct found *found);
+
 /* A glob that matches this tool, and has only printable ASCII. */
 struct str tool_glob(const struct found_tool *tool, struct arena *mem);
 

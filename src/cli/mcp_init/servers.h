@@ -37,6 +37,7 @@ struct found_server {
 	struct str name, entry_name;   /* in the gateway's file, and in the host's */
 	const struct found_file *file; /* of an entry; preferably one with a config */
 	struct str config;	       /* of its own wrapper; or empty */
+	struct str approved;	       /* its wrappers' --approve patterns, a line for each */
 	bool is_incomplete;	       /* an entry's tools are unknown */
 	bool has_unreached;	       /* a remote entry of it was not picked, or failed */
 	struct found_launch *launches;
@@ -52,6 +53,7 @@ struct found {
 	unsigned file_count;
 	bool are_files_named;
 	bool has_file_in_use; /* a wrapper already has a config */
+	bool uses_user_store; /* a wrapper without a file has stored its writes there */
 	bool is_brief;	      /* only the entries with a problem are shown */
 	bool has_failed;      /* a file could not be read */
 };

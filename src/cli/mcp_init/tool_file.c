@@ -5,6 +5,7 @@
 #include "base/shell_word.h"
 #include "cli/init/init_file.h"
 #include "cli/init/init_output.h"
+#include "cli/local_gateway.h"
 #include "cli/mcp/cmd_mcp_install.h"
 #include "cli/mcp_init/rules.h"
 #include "cli/serve/mcp_config.h"
@@ -13,6 +14,7 @@
 #include "config/version.h"
 #include "drill/command/snippet.h"
 
+#include <stdlib.h>
 #include <unistd.h>
 
 #define HEAD                                                                                       \
@@ -335,16 +337,25 @@ static int print_all_additions(struct draft *draft)
 	return EXIT_NOT_SO;
 }
 
-static int save(const struct command_call *call, struct draft *draft)
+/* Below the home directory. A new store would send the retries of a wrapper's stored writes. */
+static struct str choose_data(const struct draft *draft)
 {
 	struct found *found = draft->found;
 	struct arena *mem = &found->editor.mem;
+
+	if (found->uses_user_store &&
+	    !local_has_no_store(arena_printf(mem, "%s" LOCAL_USER, getenv("HOME")).at))
+		return STR(LOCAL_USER);
+	return init_output_name_data(draft->file.path, found->servers->name, mem);
+}
+
+static int save(const struct command_call *call, struct draft *draft)
+{
 	struct buf text;
 	int status;
 
 	buf_init(&text, SETTINGS_FILE_MAX);
-	write_file(draft, init_output_name_data(draft->file.path, found->servers->name, mem),
-		   &text);
+	write_file(draft, choose_data(draft), &text);
 	if (text.is_spoiled)
 		command_message("there are too many tools; no file was written");
 	status = text.is_spoiled ? EXIT_NOT_SO : init_output_save(draft->file.path, &text);

@@ -178,3 +178,24 @@ def test_entries_replay_after_the_upgrade(developer: Developer, release_0_10_0: 
     assert developer.effects() == {4}
     developer.counterfoil('mcp', 'uninstall', '--yes')
     assert developer.files() == original
+
+
+@pytest.mark.long  # it builds the release
+def test_init_keeps_the_writes_and_approvals_of_an_entry_without_a_file(developer: Developer,
+                                                                        release_0_10_0: pathlib.Path) -> None:
+    developer.install(release_0_10_0)
+    developer.counterfoil('mcp', 'install', '--yes', '--approve', 'mer*', '.mcp.json')
+    entries = developer.project / '.mcp.json'
+    installed = entries.read_text()
+    entries.write_text(installed.replace('"--installed"', '"--only", "typed by id", "--installed"'))
+    with developer.connect('claude') as client:
+        first = client.call('typed', id=7)
+    entries.write_text(installed)
+
+    developer.install(BINARY)
+    developer.counterfoil('mcp', 'init', '--yes', '--protect', 'claude/typed by id', '.mcp.json')
+    developer.counterfoil('mcp', 'install', '--yes', '--config', 'counterfoil.yaml', '.mcp.json')
+    with developer.connect('claude') as client:
+        assert operation(client.call('typed', id=7))['id'] == operation(first)['id']
+        assert outcome(client.call('merge', NO_WAIT)) == 'awaiting_approval'
+    assert developer.methods('claude').count('tools/call') == 1
