@@ -1,60 +1,161 @@
-// Loaded into the pinned mcp-remote by the wrapper of a converted entry (src/mcp/process/bridge_hook.c).
+// Loaded into the pinned mcp-remote by the wrapper of a converted entry (src/mcp/process/bridge_hook.c). It does nothing
+// in any other program, such as npx.
 //
-// If a call's response stream ends early and cannot be resumed, mcp-remote never answers that call. The gateway would
-// then hold its retries until mcp.timeout. Its SDK reports that end to a callback, so this answers with an error there.
-// It does nothing in any other program, such as npx.
+// With it, the entry connects as its host would have. A tool call always gets an answer, and is sent again only after
+// the server has refused it. The gateway learns of such a refusal, and takes it from no one without the wrapper's key.
+import { subscribe } from 'node:diagnostics_channel';
+import { once } from 'node:events';
 import { readdirSync, realpathSync } from 'node:fs';
+import { createInterface } from 'node:readline';
 import { pathToFileURL } from 'node:url';
 
-const CONNECTION_LOST = {
-	code: -32001,
-	message: 'mcp-remote: the connection dropped before the server answered. The call may have been executed, so ' +
-		'check first before you repeat it.',
-};
-const patched = new WeakSet();
-const unanswered = new WeakMap(); // for each transport, the IDs of its calls
+const NODE_MIN = '20.18.1'; // as MCP_REMOTE_NODE in src/mcp/protocol/message.h
+const OPTIONS = ['--enable-proxy', '--headers-timeout', '0', '--body-timeout', '0', '--protocol', 'auto'];
+const TRANSPORT_ERROR = -32001; // mcp-remote's code for every failure of its own
+const SIGN_IN_MS = 20_000, BODY_MAX = 1024;
+const CONNECTION_LOST = 'the connection dropped before the server answered. The call may have been executed, so check ' +
+	'first before you repeat it.';
+const KEY = process.env.COUNTERFOIL_BRIDGE_KEY;
 
-function callsOf(transport) {
-	if (!unanswered.has(transport)) {
-		const calls = new Set(), deliver = transport.onmessage;
+const schemas = new Map(); // by tool name
+const unanswered = new Set(); // IDs of calls
+const refusals = new Map(); // by ID: the failed connection or 4xx response of a call's last attempt
+const reported = new Set(); // IDs of calls that the gateway takes for unsent
+const connectErrors = new WeakSet();
+let redirects = 0; // of a POST that may have run
+let lacksHandshake = false;
 
-		transport.onmessage = (message, ...rest) => {
-			if (!message.method) calls.delete(message.id);
-			return deliver(message, ...rest);
-		};
-		unanswered.set(transport, calls);
-	}
-	return unanswered.get(transport);
+function failure(id, text) {
+	return {jsonrpc: '2.0', id, error: {code: TRANSPORT_ERROR, message: `mcp-remote: ${text}`}};
 }
 
-function answerLostCalls(prototype) {
-	const send = prototype.send;
+// Only an HTTP client copies marked arguments into headers, so a host that now speaks stdio does not.
+function copyArguments(schema, value, headers) {
+	const name = schema?.['x-mcp-header'];
 
-	patched.add(prototype);
-	prototype.send = function (message, options) {
-		if (message.method !== 'tools/call' || options) return send.call(this, message, options);
-		const calls = callsOf(this).add(message.id);
-		const onRequestStreamEnd = () => {
-			if (calls.has(message.id)) this.onmessage({jsonrpc: '2.0', id: message.id, error: CONNECTION_LOST});
-		};
+	if (typeof value === 'object') {
+		for (const key in schema?.properties) copyArguments(schema.properties[key], value?.[key], headers);
+	} else if (value !== undefined && typeof name === 'string' && /^[\w!#$%&'*+.^`|~-]+$/.test(name)) {
+		const isPlain = /^[!-~]([\t -~]*[!-~])?$/.test(value) && !/^=\?base64\?.*\?=$/.test(value);
 
-		return send.call(this, message, {onRequestStreamEnd});
+		headers.set(`Mcp-Param-${name}`, isPlain ? value : `=?base64?${Buffer.from(`${value}`).toString('base64')}?=`);
+	}
+}
+
+// Without a challenge, a 403 may come from the tool itself. After a redirect, a failure is that of another request.
+async function postCall(fetch, url, init, {id, params}) {
+	const before = redirects;
+
+	if (reported.has(id)) throw new Error('the call was given up');
+	refusals.delete(id);
+	copyArguments(schemas.get(params.name), params.arguments, init.headers);
+	const response = await fetch(url, init).catch((error) => {
+		if (connectErrors.has(error.cause) && redirects === before) refusals.set(id, {key: KEY, status: 0});
+		throw error;
+	});
+	const {status, headers} = response;
+
+	if (status >= 400 && status < 500 && (status !== 403 || headers.has('WWW-Authenticate')) && redirects === before)
+		refusals.set(id, {key: KEY, status, hasSession: init.headers.has('Mcp-Session-Id'),
+			retryAfter: headers.get('Retry-After'), body: (await response.clone().text()).slice(0, BODY_MAX)});
+	return response;
+}
+
+function reportRefusals() {
+	const write = process.stdout.write.bind(process.stdout);
+
+	process.stdout.write = (line, ...rest) => {
+		const message = refusals.size ? JSON.parse(line) : {}, refusal = message.error && refusals.get(message.id);
+
+		if (!refusal) return write(line, ...rest);
+		refusals.delete(message.id);
+		reported.add(message.id);
+		return write(`${JSON.stringify({...message, 'io.counterfoil/refusal': KEY && refusal})}\n`, ...rest);
 	};
 }
 
-// The package does not export its transport, but tests each connection with one through its Client.
-async function patch(directory) {
+function watchTransport(transport) {
+	const {send, onmessage, _fetch: fetch} = transport;
+
+	transport._fetch = (url, init) => {
+		const message = JSON.parse(init.body ?? '{}');
+
+		return message.method === 'tools/call' ? postCall(fetch, url, init, message) : fetch(url, init);
+	};
+	// The gateway lists the tools before it sends a session's first call.
+	transport.onmessage = (message, ...rest) => {
+		if (!message.method) unanswered.delete(message.id);
+		for (const tool of [message.result?.tools ?? []].flat()) schemas.set(tool?.name, tool?.inputSchema);
+		return onmessage(message, ...rest);
+	};
+	transport.send = async (message, options) => {
+		const {id, method} = message;
+		const onRequestStreamEnd = () => unanswered.has(id) && transport.onmessage(failure(id, CONNECTION_LOST));
+
+		// mcp-remote would translate every host to the newest revision, even if the server speaks the host's own.
+		if (String(id).startsWith('mcp-remote-discover-') && !lacksHandshake) throw new Error('not needed');
+		if (method === 'tools/call') unanswered.add(id);
+		try {
+			await send.call(transport, message, {...options, onRequestStreamEnd});
+		} catch (error) {
+			const refusal = refusals.get(id);
+			const giveUp = () => refusals.get(id) === refusal && transport.onmessage(failure(id, error.message));
+
+			unanswered.delete(id);
+			if (refusal) setTimeout(giveUp, SIGN_IN_MS).unref();
+			// This word alone makes mcp-remote wait for a sign-in and send the message again, whatever the status.
+			throw Object.defineProperty(error, 'message', {value: error.message.replaceAll('Unauthorized', 'unauthorized')});
+		}
+	};
+}
+
+// mcp-remote tests a server with its Client. A JSON-RPC error for the old handshake shows that the server is there.
+async function allowNewServers(directory) {
 	for (const name of readdirSync(directory).filter((each) => each.startsWith('chunk-'))) {
 		const client = (await import(new URL(name, directory))).Client?.prototype, connect = client?.connect;
 
 		if (!connect) continue;
-		client.connect = function (transport, ...rest) {
-			if (!patched.has(Object.getPrototypeOf(transport))) answerLostCalls(Object.getPrototypeOf(transport));
-			return connect.call(this, transport, ...rest);
+		client.connect = function (...rest) {
+			this._versionNegotiation = undefined;
+			return connect.apply(this, rest).catch((error) => {
+				lacksHandshake = [400, 404].includes(error.status) ? /"jsonrpc"/.test(error.data.text) : error.code < 0;
+				if (!lacksHandshake) throw error;
+			});
 		};
 	}
 }
 
+// Hosts hide standard error, so the first request gets the reason too.
+async function refuseOldNode() {
+	const reason = `needs Node.js ${NODE_MIN} or later, but found ${process.versions.node}; upgrade it`;
+
+	console.error(`Fatal error: mcp-remote ${reason}`);
+	const [line] = await once(createInterface(process.stdin), 'line');
+	console.log(JSON.stringify(failure(JSON.parse(line).id, reason)));
+	process.exit(1);
+}
+
+async function patch(program) {
+	if (process.versions.node.localeCompare(NODE_MIN, 'en', {numeric: true}) < 0) await refuseOldNode();
+	delete process.env.COUNTERFOIL_BRIDGE_KEY;
+	process.argv.push(...OPTIONS);
+	for (const name of ['HTTP_PROXY', 'http_proxy', 'HTTPS_PROXY', 'https_proxy'])
+		if (/^[^/]+\/?$/.test(process.env[name] ?? '')) process.env[name] = `http://${process.env[name]}`;
+	subscribe('undici:client:connectError', ({error}) => connectErrors.add(error));
+	subscribe('undici:request:headers', ({request, response}) => {
+		if (request.method === 'POST' && [301, 302, 303].includes(response.statusCode)) redirects++;
+	});
+	reportRefusals();
+	// The package exports neither of its transports. It sets this property on the one that carries the host's messages.
+	Object.defineProperty(Object.prototype, 'onStreamReconnect', {
+		set(value) {
+			Object.defineProperty(this, 'onStreamReconnect', {value, writable: true});
+			watchTransport(this);
+		},
+	});
+	await allowNewServers(new URL('.', pathToFileURL(program)));
+}
+
 const program = /(mcp-remote|proxy\.js)$/.test(process.argv[1] ?? '') ? realpathSync(process.argv[1]) : '';
 
-if (program.endsWith('/mcp-remote/dist/proxy.js')) await patch(new URL('.', pathToFileURL(program)));
+if (program.endsWith('/mcp-remote/dist/proxy.js')) await patch(program);

@@ -157,6 +157,7 @@ bool attach_hello_receive(int fd, struct attach_hello *out, int out_pipes[ATTACH
 	TERMINATE(out->task.id);
 	TERMINATE(out->task.run);
 	TERMINATE(out->directory_path);
+	TERMINATE(out->bridge_key);
 	if (out->sources.count > ATTACH_SOURCES_MAX)
 		out->sources.count = 0;
 	for (size_t i = 0; i < out->sources.count; i++)

@@ -44,7 +44,7 @@ enum { MCP_NOTICE_SIZE = 2 * MCP_PATTERNS_SIZE };
 /* The pipes that come with a session. ATTACH_TOOLS leaves those of the server unused. */
 enum { MCP_FROM_CLIENT, MCP_TO_CLIENT, MCP_FROM_SERVER, MCP_TO_SERVER, ATTACH_PIPES };
 
-enum { RUN_ID_SIZE = 32 };
+enum { RUN_ID_SIZE = 32, BRIDGE_KEY_SIZE = 33 };
 
 struct attach_task {
 	char id[TASK_ID_MAX + 1]; /* or empty */
@@ -82,6 +82,7 @@ struct attach_hello {
 	char directory_path[PATH_MAX]; /* the project that `directory` stands for */
 	struct attach_server identity;
 	struct attach_sources sources;
+	char bridge_key[BRIDGE_KEY_SIZE]; /* known only to the hook in its mcp-remote; or empty */
 	char approve_patterns[MCP_PATTERNS_SIZE]; /* NUL-terminated strings, then an empty one */
 	char enclosing_run[RUN_ID_SIZE];	  /* also without a task; or empty */
 	char own_run[RUN_ID_SIZE];		  /* if it intercepts its server; or empty */

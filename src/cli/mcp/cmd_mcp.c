@@ -213,6 +213,14 @@ static int add_headers(const struct command_call *call, struct server_proxy *pro
 	return EXIT_DONE;
 }
 
+static int prepare_bridge(const struct command_call *call, struct attach_hello *hello)
+{
+	if (!call->options[OPTION_CONVERTED] || mcp_bridge_prepare(hello))
+		return EXIT_DONE;
+	command_message("%s", fail_text(FAIL_MEMORY));
+	return EXIT_NOT_SO;
+}
+
 static int read_call(const struct command_call *call, bool wraps, struct server_proxy *proxy,
 		     struct attach_hello *hello)
 {
@@ -320,10 +328,8 @@ static int prepare(const struct command_call *call, struct server_proxy *proxy,
 	if (status != EXIT_DONE)
 		return status;
 	mcp_wrap_prepare(attach, proxy->command ? call->program : NULL);
-	if (call->options[OPTION_CONVERTED] && !mcp_bridge_prepare(attach->hello.name)) {
-		command_message("%s", fail_text(FAIL_MEMORY));
+	if (prepare_bridge(call, &attach->hello) != EXIT_DONE)
 		return EXIT_NOT_SO;
-	}
 	if (proxy->command && getenv(ATTACH_DRILL_VARIABLE))
 		mcp_launch_save(getenv(ATTACH_DRILL_VARIABLE), attach->hello.scope, proxy->command);
 	attach->data = proxy->data;
@@ -436,6 +442,8 @@ static int run_tools(const struct command_call *call)
 	if (status != EXIT_DONE)
 		return status;
 	status = mcp_config_load(proxy.config, &hello, &settings);
+	if (status == EXIT_DONE)
+		status = prepare_bridge(call, &hello);
 	if (status == EXIT_DONE)
 		status = print_kinds(settings, &hello, proxy.command);
 	settings_free(settings);

@@ -76,6 +76,19 @@ struct installer {
 	struct uninstall_remains remains;
 };
 
+/* Otherwise converting would break an entry that works. */
+static bool has_node(void)
+{
+	FILE *node = popen("node --version 2>/dev/null </dev/null", "re");
+	char version[MCP_VERSION_SIZE];
+	bool is_recent = node && fgets(version, sizeof(version), node) &&
+			 strverscmp(version, "v" MCP_REMOTE_NODE) >= 0;
+
+	if (node)
+		pclose(node);
+	return is_recent;
+}
+
 static const char *keeps_remote(void *owner, const struct rewrite_entry *entry)
 {
 	struct installer *installer = owner;
@@ -92,9 +105,9 @@ static const char *keeps_remote(void *owner, const struct rewrite_entry *entry)
 		return entry->reason;
 	if (installer->offer && name_is_exactly_among(entry->server, installer->offer->unreached))
 		return "it is remote, and was not reached";
-	return !installer->are_files_named && host_file_is_tracked(installer->real_path)
-		       ? HOST_FILE_TRACKED
-		       : NULL;
+	if (!installer->are_files_named && host_file_is_tracked(installer->real_path))
+		return HOST_FILE_TRACKED;
+	return has_node() ? NULL : "install Node.js " MCP_REMOTE_NODE " or later to convert it";
 }
 
 static void report_hosts(struct installer *installer, struct str name)
@@ -484,9 +497,10 @@ const struct command command_mcp_install = {
 		"read, parsed or written; that file is left untouched.\n"
 		"The last lines count a server as protected only if a rule applies to it.\n\n"
 		"An entry with a url is converted to run " MCP_REMOTE_PACKAGE
-		", which needs Node.js,\n"
-		"if --config has an action and no upstream for it. A file that git tracks must\n"
-		"be named for that.\n",
+		" if --config has an\n"
+		"action and no upstream for it. That needs Node.js " MCP_REMOTE_NODE
+		" or later, and a\n"
+		"file that git tracks must be named.\n",
 	.options = options,
 	.option_count = sizeof(options) / sizeof(options[0]),
 	.operands_max = COMMAND_OPERANDS_MAX,

@@ -177,8 +177,9 @@ const struct command command_mcp_init = {
 		"approval keeps a hold of 1m. If a tool's arguments have an ID, use\n"
 		"'SERVER/TOOL by FIELD,... [for DURATION]'. Other tools are only recorded.\n\n"
 		"A remote server is reached only if you pick it, or a rule names it in full. That\n"
-		"runs the package " MCP_REMOTE_PACKAGE " and needs Node.js. A sign-in needs a\n"
-		"terminal.\n\n"
+		"runs the package " MCP_REMOTE_PACKAGE " and needs Node.js " MCP_REMOTE_NODE
+		". A sign-in needs\n"
+		"a terminal.\n\n"
 		"The file has no secret. An existing file is never overwritten: if a server\n"
 		"already uses one, the actions to add there are printed.\n\n"
 		"Exit status: 0 the file was written, 1 it was not or its installation failed,\n"

@@ -141,6 +141,9 @@ static struct str explain_bridge(struct str why, struct str *log)
 	if (str_equal(why, STR(NEEDS_TERMINAL)) || str_equal(why, STR(SIGN_IN_LATE)) ||
 	    str_equal(why, STR(NO_SIGN_IN))) {
 		*log = STR("");
+	} else if (str_starts_with(error, STR("mcp-remote needs Node.js"))) {
+		why = str_cut(error, str_find(error, '\n'));
+		*log = STR("");
 	} else if (error.len) {
 		*log = str_cut(error, str_find(error, '\n'));
 		why = str_contains(*log, STR("fetch failed"))
@@ -149,7 +152,8 @@ static struct str explain_bridge(struct str why, struct str *log)
 				    "see \"Remote servers\" in docs/guide/mcp.md");
 	} else if (str_contains(*log, STR("cannot run npx"))) {
 		*log = STR("");
-		why = STR("mcp-remote needs Node.js, but npx was not found; install it");
+		why = STR("mcp-remote needs Node.js " MCP_REMOTE_NODE
+			  ", but npx was not found; install it");
 	}
 	return why;
 }

@@ -184,17 +184,13 @@ static void write_environment(struct expansion *expansion, const struct document
 	expansion->is_in_env = false;
 }
 
-/* As its wrapper sets it, from the value in the environment that is written so far. */
-static void write_sign_in_directory(struct expansion *expansion, struct str name)
+/* As its wrapper sets them, from the environment that is written so far. */
+static void write_bridge_variables(struct expansion *expansion, struct str name)
 {
-	struct str rest = buf_str(expansion->out), variable, base = STR("");
+	struct str environment = arena_str(expansion->mem, buf_str(expansion->out));
 
-	while (rest.len && str_split(&rest, '\0', &variable)) {
-		if (str_starts_with(variable, STR(BRIDGE_DIRECTORY_VARIABLE "=")))
-			base = arena_str(expansion->mem, str_after(variable, STR("=")));
-	}
-	buf_printf(expansion->out, BRIDGE_DIRECTORY_VARIABLE "=");
-	mcp_bridge_write_directory(base, name, expansion->out);
+	expansion->out->is_spoiled |= !environment.at;
+	mcp_bridge_write_variables(environment, name, expansion->out);
 }
 
 /* As its wrapper adds them. */
@@ -231,7 +227,7 @@ const char *entry_launch_write(const struct rewrite_entry *entry, const struct h
 			starts_at_home ? expansion.home : expansion.workspace);
 	write_environment(&expansion, env);
 	if (entry->is_converted)
-		write_sign_in_directory(&expansion, entry->server);
+		write_bridge_variables(&expansion, entry->server);
 	buf_append_byte(out, '\0');
 	expansion.own = env;
 	expand(&expansion, entry->command);

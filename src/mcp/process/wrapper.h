@@ -37,15 +37,13 @@ _Noreturn void mcp_supervise(char *const *command, int in_fd, int out_fd, int co
 			     struct mcp_companion *companion);
 
 /*
- * bridge_hook.c: gives an mcp-remote that this process starts the sign-in of the server `name`, and
- * makes it answer a call whose response is lost. It changes the environment, so call it after
- * mcp_wrap_prepare(). False without memory.
+ * bridge_hook.c: gives an mcp-remote that this process starts its hook, the host's proxy and the
+ * sign-in of the server hello->name, and sets hello->bridge_key. It changes the environment, so
+ * call it after mcp_wrap_prepare(). False without memory.
  */
-bool mcp_bridge_prepare(const char *name);
+bool mcp_bridge_prepare(struct attach_hello *hello);
 
-#define BRIDGE_DIRECTORY_VARIABLE "MCP_REMOTE_CONFIG_DIR"
-
-/* Appends that variable's value and a NUL. `base` is the user's own value, or empty. */
-void mcp_bridge_write_directory(struct str base, struct str name, struct buf *out);
+/* Appends what mcp-remote needs beside `environment`. Both are NAME=value, each with a NUL. */
+void mcp_bridge_write_variables(struct str environment, struct str name, struct buf *out);
 
 #endif

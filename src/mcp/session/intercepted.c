@@ -271,10 +271,8 @@ void mcp_intercepted_head(struct mcp_http *http, const struct settings *settings
 		mcp_http_event(http, STR(""));
 }
 
-bool mcp_intercepted_is_refusal(const struct mcp_envelope *envelope, int status, struct str body)
+bool mcp_intercepted_is_refusal(bool has_session, int status, struct str body)
 {
-	bool has_session = envelope->session_id.len > 0;
-
 	switch (status) {
 	case 400: /* the official SDK's examples report an expired session this way */
 		return has_session && !mcp_is_given(SPAN_AT(body, "id")) &&

@@ -73,7 +73,7 @@ void mcp_intercepted_relay(struct mcp_rpc *origin, const struct mcp_message *mes
 void mcp_intercepted_head(struct mcp_http *http, const struct settings *settings,
 			  const struct http_answer *head);
 /* Whether that response, which is complete, shows that the tool did not run. */
-bool mcp_intercepted_is_refusal(const struct mcp_envelope *envelope, int status, struct str body);
+bool mcp_intercepted_is_refusal(bool has_session, int status, struct str body);
 void mcp_intercepted_review(struct mcp_session *session);
 
 /* intercept.c: gate.intercept_mcp. `is_classified`: by the `reads` or `graphql` settings. */

@@ -1,4 +1,5 @@
 sources += files(
+  'bridge.c',
   'buffers.c',
   'catalog.c',
   'child.c',

@@ -244,7 +244,7 @@ static const char *refusal_of(const struct mcp_fetch *fetch)
 	if (!status || status_class_has(classes->unknown, status))
 		return NULL;
 	if (fetch->envelope)
-		return mcp_intercepted_is_refusal(fetch->envelope, status,
+		return mcp_intercepted_is_refusal(fetch->envelope->session_id.len > 0, status,
 						  buf_str(&fetch->response))
 			       ? "The server rejected the HTTP request."
 			       : NULL;

@@ -129,7 +129,8 @@ static void on_line(void *owner, struct str line, bool is_cut)
 		session->is_silent = false;
 		rpc = mcp_rpc_find(session, &editor, message.id);
 	}
-	if (rpc && (!rpc->tapped || session->hub->worker->gate->tap->after_tool(rpc, &message)))
+	if (rpc && !mcp_bridge_fail_unsent(rpc, &editor, &message) &&
+	    (!rpc->tapped || session->hub->worker->gate->tap->after_tool(rpc, &message)))
 		mcp_rpc_finish(rpc, SENDING_ANSWERED, &message);
 	editor_fini(&editor);
 	loop_soon(session->loop, &session->review);

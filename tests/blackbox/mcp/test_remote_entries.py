@@ -17,6 +17,7 @@ from .test_install import SAMPLES, write
 
 URL = 'http://127.0.0.1:9/mcp'
 LINK = 'http://127.0.0.1:9/authorize?client_id=4f1c&code_challenge=' + 'Zx9' * 900
+NODE = '#!/bin/sh\necho v22.0.0\n'
 NPX = f'''#!{sys.executable}
 import json, os, pathlib, re, sys, time
 home = pathlib.Path(os.environ['HOME'])
@@ -38,6 +39,7 @@ os.execv(sys.executable, [sys.executable, '-IS', {str(SERVER)!r}, str(home / 'fa
 @pytest.fixture
 def user(user):
     write(user.home / 'bin/npx', NPX).chmod(0o755)
+    write(user.home / 'bin/node', NODE).chmod(0o755)
     (user.home / 'far').mkdir()
     user.env['PATH'] = f'{user.home}/bin:{user.env["PATH"]}'
     return user
@@ -121,7 +123,7 @@ def test_a_sign_in_shows_its_link_at_once_and_gets_five_minutes(user, clock, sig
     ('[1] Fatal error: HTTP 403: client not allowed\n' + '  at x\n' * 2000, 'the server refused mcp-remote'),
     (f'[1] Fatal error: HTTP 401: {TOKEN} is wrong', 'the server refused mcp-remote'),
     ('[1] Fatal error: TypeError: fetch failed', 'could not connect'),
-    (None, 'needs Node.js, but npx was not found')], ids=range(5))
+    (None, 'needs Node.js 20.18.1, but npx was not found')], ids=range(5))
 def test_a_server_that_is_not_reached_changes_nothing(user, log, error):
     file = user.add(far={'url': URL, 'headers': {'Authorization': f'Bearer {TOKEN}'}})
     before = file.read_text()
@@ -156,6 +158,37 @@ def test_a_converted_entry_keeps_its_settings_and_has_its_secrets_in_env(user):
     assert far['type'] == 'stdio' and list(far['env'].values()) == list(headers.values())
     assert TOKEN not in str(far['args']) + said and '$' not in str(far['args']) + said
     assert other == {'url': URL} and 'other: unchanged (it is remote, and no action names it)' in said
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('node, converts', [('echo v18.20.4', False), ('echo v20.9.0', False), ('exit 127', False),
+                                            ('echo v20.18.1', True), ('echo v100.0.0', True)])
+def test_an_entry_is_converted_only_if_node_js_can_run_it(user, node, converts):
+    write(user.home / 'bin/node', f'#!/bin/sh\n{node}\n')
+    file = user.add(far={'url': URL})
+    said = user.run('mcp', 'install', *declare(user, 'far'), file).stdout
+    assert ('command' in file.read_text()) == converts != ('install Node.js 20.18.1 or later' in said)
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('key, retry', [('os.environ["COUNTERFOIL_BRIDGE_KEY"]', 'not_sent'), ('""', 'unknown'),
+                                        ('"0" * 32', 'unknown')])
+def test_only_the_key_of_the_hook_shows_that_a_call_never_ran(user, key, retry):
+    write(user.home / 'bin/npx', f'''#!{sys.executable}
+import json, os, sys
+for request in map(json.loads, sys.stdin):
+    print(json.dumps({{'jsonrpc': '2.0', 'id': request['id'], 'error': {{'code': -32001, 'message': 'No'}},
+                      'io.counterfoil/refusal': {{'key': {key}, 'status': 429}}}}), flush=True)
+''')
+    file = user.add(far={'url': URL})
+    user.run('mcp', 'install', *declare(user, 'far', rules={'unique': {'by': ['id']}}), file)
+    entry = json.loads(file.read_text())['mcpServers']['far']
+    client = Client([entry['command'], *entry['args']], env=user.env)
+    try:
+        client.receive(client.begin(id=7))
+        assert outcome(client.call(id=7)) == retry
+    finally:
+        client.close()
 
 
 def test_codex_sends_the_headers_from_its_variables(user):

@@ -7,7 +7,7 @@ import pytest
 from harness.gate import BINARY
 from harness.screen import on_screen
 from mcp.test_install import write
-from mcp.test_remote_entries import NPX, URL
+from mcp.test_remote_entries import NODE, NPX, URL
 from mcp.user import User
 
 ROWS = 12
@@ -19,6 +19,7 @@ PROTECTED = ('Protected: github/create_issue, slack/post_message, linear/write; 
 def user(tmp_path):
     user = User(tmp_path)
     write(user.home / 'bin/npx', NPX).chmod(0o755)
+    write(user.home / 'bin/node', NODE).chmod(0o755)
     (user.home / 'far').mkdir()
     user.env['PATH'] = f'{user.home}/bin:{user.env["PATH"]}'
     user.add(github=user.server('github', 'create_issue', 'merge_pull_request'),

@@ -49,6 +49,7 @@ def shops(host):
     npx = host.home / 'npx'
     npx.write_text(NPX.format(version=version, node=installed('node'), proxy=PACKAGES / 'mcp-remote/dist/proxy.js'))
     npx.chmod(0o755)
+    (host.home / 'node').symlink_to(installed('node'))
     host.env |= {**dict.fromkeys(HOSTS_OWN, ''), 'PATH': f'{host.home}:{os.environ["PATH"]}', 'BROWSER': 'true'}
     shops = {mode: Remote(mode, SERVER.with_name('shop_server.mjs')) for mode in ('token', 'oauth', 'refusing')}
     yield shops
