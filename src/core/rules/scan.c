@@ -310,16 +310,21 @@ static bool is_only_page(const struct page *page)
 	       !has_seen_enough(page);
 }
 
-static void check_page_size(const struct page *page, size_t seen)
+static void check_page_size(const struct page *page, const struct rule_inquiry *inquiry,
+			    size_t seen)
 {
 	struct str size;
 
-	if (is_only_page(page) &&
-	    partial_may_fill_page(page->scan->inquiry, page->input, page->response.body, seen,
-				  page->scratch, &size) &&
-	    size.len)
+	if (!is_only_page(page) || !partial_may_fill_page(inquiry, page->input, page->response.body,
+							  seen, page->scratch, &size))
+		return;
+	if (size.len)
 		rule_out_absence(page->scan, "The list fills its page, according to", size,
 				 ". Raise that, filter the list or set scan.paging.");
+	else
+		page->scan->no_absence =
+			"The list may fill the API's default page. Filter it, ask for a larger "
+			"page, as with limit=100, or set scan.paging.";
 }
 
 /*
@@ -356,10 +361,14 @@ static void check_envelope(const struct page *page, size_t seen, bool is_last)
 	if (!is_last)
 		input.headers = STR("");
 	seen = is_last ? seen : INT32_MAX;
-	if (page->scan->no_absence ||
-	    (ignore &&
-	     !partial_result(&inquiry, &input, page->response.body, seen, page->scratch, &field)))
+	if (page->scan->no_absence)
 		return;
+	if (ignore &&
+	    !partial_result(&inquiry, &input, page->response.body, seen, page->scratch, &field)) {
+		if (is_last)
+			check_page_size(page, &inquiry, seen);
+		return;
+	}
 	if (ignore)
 		rest = partial_other_fields(&inquiry, &input, page->response.body, seen, field,
 					    page->scratch);
@@ -539,7 +548,6 @@ bool scan_page(struct scan *scan, const struct inquiry_input *input, struct aren
 		read_item(&page, page.response.items->array.items[i]);
 	progress = scan_pager_advance(&scan->pager, &page.response, scan->mem);
 	check_envelope(&page, seen, progress == SCAN_END);
-	check_page_size(&page, seen);
 	has_ended = progress == SCAN_END || (progress != SCAN_DETACHED && has_seen_enough(&page));
 	if (has_ended && widen(&page))
 		return false;

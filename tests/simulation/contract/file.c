@@ -73,7 +73,7 @@ static const struct contract_action actions[] = {
 	{{"content_in_turn"}, BY_CONTENT, .lock = LOCK_QUEUES, .spends_budget = true},
 	{{"content_polled"}, BY_CONTENT, .has_job = true},
 	{{"content_searched", .has_probe = true}, BY_CONTENT},
-	{{"content_marked", .has_probe = true, .has_marker = true}, BY_CONTENT},
+	{{"content_marked", .has_probe = true, .has_marker = true}, BY_CONTENT, .has_scan = true},
 	{{"content_deduplicated", .deduplicates = true}, BY_CONTENT},
 	{{"timed"}, BY_CONTENT, .for_ms = 1000},
 	{{"timed_approved"}, BY_CONTENT, .for_ms = 1000, .has_approval = true},
@@ -328,6 +328,10 @@ static const char *with_probe(const char *text, const struct contract_action *ac
 		ADD(text, "  values: {%s: '.*', item: '[1-%d]'},", shop, PLAIN_ITEM_MAX);
 	else if (action->rewrites_items)
 		ADD(text, "  values: 'shop-[0-9]|[1-%d]',", PLAIN_ITEM_MAX);
+	if (action->has_scan)
+		return ADD(
+			text,
+			"  found: {status: 200, as: 201}, scan: {items: /data, consistent: true}}");
 	ADD(text, "  found: {status: 200, at: /data/0, as: 201},");
 	return ADD(text, "  absent: {status: 200, empty: /data}}");
 }

@@ -6,6 +6,8 @@
 
 static const char in_vain[] = "38. An inconclusive probe after settle ends the wait";
 
+enum { DEFAULT_PAGE = 10 };
+
 enum bad_search {
 	FAILING = 1,
 	PARTIAL,
@@ -68,6 +70,19 @@ void probe_check_wait(const struct submission *request)
 		violate(in_vain, text_of("#%d has gone on waiting", request->number));
 }
 
+/* The write would be on the next page, of which the response says nothing. */
+static void send_cut_list(struct socket *socket)
+{
+	const char *records = "";
+
+	count("search: is cut without a sign");
+	for (int i = 0; i < DEFAULT_PAGE; i++)
+		records = text_of("%s%s{\"id\":\"old-%d\",\"created\":\"2020-01-01T00:00:00Z\"}",
+				  records, i ? "," : "", i)
+				  .at;
+	send_list(socket, records);
+}
+
 /* None of these proves the write found or absent. */
 static void send_inconclusive(struct socket *socket, const struct submission *write, int kind)
 {
@@ -82,6 +97,8 @@ static void send_inconclusive(struct socket *socket, const struct submission *wr
 	decoy.created = kind == OLD_RECORD ? STR("2020-01-01T00:00:00.000Z") : STR("");
 	if (kind == FAILING || kind == NOT_FOUND)
 		upstream_send(socket, kind == FAILING ? 503 : 404, "", "{\"data\":[]}");
+	else if (kind == PARTIAL && write->action->has_scan)
+		send_cut_list(socket);
 	else if (kind == PARTIAL)
 		upstream_send(
 			socket, 200, "",
