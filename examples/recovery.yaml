@@ -33,6 +33,7 @@ actions:
       get: "/v1/payments?invoice_id={invoice_id}"
       found: {status: 200, at: /data/0, as: 201}
       absent: {status: 200, empty: /data}
+      values: 'INV-[0-9]+'
       settle: 10m
 
   # A payment can have several refunds, so each needs an idempotency key.

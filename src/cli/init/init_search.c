@@ -642,12 +642,9 @@ static void state_limits(const struct attempt *it)
 			  "you widen probe.values",
 			  it->values.tested);
 	init_note(write,
-		  "a record that the search hides, such as a draft, a closed item or one on a "
-		  "later page, can be written twice (docs/reference/search.md)",
+		  "a record that the search hides, such as a draft or a closed item, can be "
+		  "written twice (docs/reference/search.md)",
 		  STR(""));
-	if (it->values.has_any)
-		init_note(write, "if the API lowercases a list's name, restrict '.*' in values",
-			  STR(""));
 	if (is_scan(it) && !template_has(search, STR(TEMPLATE_SINCE)) &&
 	    !template_has(search, STR(TEMPLATE_SINCE_UNIX)) &&
 	    !template_has(search, STR(TEMPLATE_MARKER)))

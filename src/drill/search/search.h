@@ -95,17 +95,16 @@ struct str search_derive_values(const struct str *values, size_t count, struct a
 
 struct search_values {
 	struct str lines;  /* probe.values as YAML; empty if no client's value is searched for */
-	struct str tested; /* for a message: each restricted placeholder with an example */
-	bool has_any;	   /* some placeholder may have any value */
+	struct str tested; /* for a message: each placeholder but a list's name, with an example */
 };
 
 /*
- * From the searched values of `count` writes; it moves `lists` to their ends. With `frees_lists`,
- * a parameter that search_selects_list() may have any value, which takes a mapping.
+ * From the searched values of `count` writes; it moves `lists` to their ends. With `widens_lists`,
+ * a parameter that search_selects_list() may also have lower-case letters, digits and `._-`.
  */
 struct searched_value;
 struct search_values search_derive_setting(struct searched_value **lists, size_t count,
-					   const struct action *action, bool frees_lists,
+					   const struct action *action, bool widens_lists,
 					   struct arena *mem);
 
 /* The member or item at `index`; its value is NULL after the last. An item has no name. */

@@ -6,7 +6,6 @@
  */
 #include "drill/search/search.h"
 
-#include "config/settings.h"
 #include "core/rules/inquiry.h"
 #include "core/text.h"
 #include "gate/upstream/searched_values.h"
@@ -78,9 +77,9 @@ static void write_class(const struct kinds *kinds, struct buf *out)
 	buf_printf(out, "%.*s%s]", STR_ARG(buf_str(&kinds->others)), kinds->ascii['-'] ? "-" : "");
 }
 
-struct str search_derive_values(const struct str *values, size_t count, struct arena *mem)
+static struct str derive(struct kinds kinds, const struct str *values, size_t count,
+			 struct arena *mem)
 {
-	struct kinds kinds = {.longest = LENGTH_MIN};
 	struct buf out;
 
 	buf_init(&kinds.others, SEARCH_TEXT_MAX);
@@ -91,26 +90,39 @@ struct str search_derive_values(const struct str *values, size_t count, struct a
 		buf_printf(&out, "%s%s", kinds.has_leading ? "" : "(?!\\s)",
 			   kinds.has_doubled ? "" : "(?!.*\\s\\s)");
 	write_class(&kinds, &out);
-	buf_printf(&out, "{1,%zu}%s", kinds.longest,
-		   kinds.has_space && !kinds.has_trailing ? "(?<!\\s)" : "");
+	if (kinds.longest == SIZE_MAX)
+		buf_append_byte(&out, '+');
+	else
+		buf_printf(&out, "{1,%zu}", kinds.longest);
+	buf_printf(&out, "%s", kinds.has_space && !kinds.has_trailing ? "(?<!\\s)" : "");
 	buf_fini(&kinds.others);
 	return text_take(&out, mem);
 }
 
-/* Each placeholder gets its own pattern, so that a date does not allow its colon in a title. */
+struct str search_derive_values(const struct str *values, size_t count, struct arena *mem)
+{
+	return derive((struct kinds){.longest = LENGTH_MIN}, values, count, mem);
+}
+
+/* Each placeholder gets its own pattern, so that a title does not allow its capitals in a name. */
 struct search_values search_derive_setting(struct searched_value **lists, size_t count,
-					   const struct action *action, bool frees_lists,
+					   const struct action *action, bool widens_lists,
 					   struct arena *mem)
 {
 	static const char like[] = "like those that the search found";
-	struct str either = {0}, entries = {0};
+	/* An API that respells a list's name leaves these characters as they are. */
+	static const struct kinds list_name = {
+		.ascii = {['a'] = true, ['0'] = true, ['.'] = true, ['_'] = true, ['-'] = true},
+		.longest = SIZE_MAX};
+	struct str entries = {0};
 	struct search_values values = {0};
 
 	while (lists[0]) {
 		struct str texts[SEARCH_SAMPLES_MAX], name = lists[0]->name, one;
 		struct str example = inquiry_show(lists[0]->text, mem);
 		struct str key = arena_printf(mem, "        %s: '", search_quote(name, mem));
-		bool is_any = frees_lists && search_selects_list(action, name);
+		bool is_list = widens_lists && search_selects_list(action, name);
+		bool is_first = !entries.len;
 
 		for (size_t i = 0; i < count; i++) {
 			texts[i] = str_cut(lists[i]->text, MATCHER_TEXT_MAX);
@@ -118,24 +130,19 @@ struct search_values search_derive_setting(struct searched_value **lists, size_t
 		}
 		if (str_contains(entries, key))
 			continue;
-		values.has_any |= is_any;
-		one = is_any ? STR(".*") : search_derive_values(texts, count, mem);
-		entries = arena_printf(
-			mem, "%.*s%.*s%.*s'   # %s\n", STR_ARG(entries), STR_ARG(key), STR_ARG(one),
-			is_any ? "a list's name; restrict it if the API respells names" : like);
-		one = arena_printf(mem, "|%.*s", STR_ARG(one));
-		if (!str_contains(either, one) &&
-		    (!either.len || either.len + one.len <= SETTINGS_PATTERN_MAX))
-			either = arena_printf(mem, "%.*s%.*s", STR_ARG(either), STR_ARG(one));
-		if (!is_any)
+		one = is_list ? derive(list_name, texts, count, mem)
+			      : search_derive_values(texts, count, mem);
+		entries = arena_printf(mem, "%.*s%.*s%.*s'   # %s\n", STR_ARG(entries),
+				       STR_ARG(key), STR_ARG(one),
+				       is_list ? "names that the API does not respell" : like);
+		values.lines = is_first && !is_list
+				       ? arena_printf(mem, "      values: '%.*s'   # %s\n",
+						      STR_ARG(one), like)
+				       : arena_printf(mem, "      values:\n%.*s", STR_ARG(entries));
+		if (!is_list)
 			values.tested = arena_printf(
 				mem, "%.*s%s{%.*s} values like `%.*s`", STR_ARG(values.tested),
 				values.tested.len ? " and " : "", STR_ARG(name), STR_ARG(example));
 	}
-	if (values.has_any)
-		values.lines = arena_printf(mem, "      values:\n%.*s", STR_ARG(entries));
-	else if (either.len)
-		values.lines =
-			arena_printf(mem, "      values: '%s'   # %s\n", either.at + 1, like);
 	return values;
 }

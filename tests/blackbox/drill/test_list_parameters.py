@@ -1,4 +1,4 @@
-"""`init` allows any value of a route parameter only if that selects a list, and an empty list proves absence."""
+"""`init` allows untested names in a route parameter only if that selects a list, and an empty list proves absence."""
 import datetime
 import json
 import shlex
@@ -12,11 +12,11 @@ from harness.drilled import Handler, command_of
 ISSUES = '/repos/{owner}/{repo}/issues'
 BY_TITLE = f'POST {ISSUES} by title'
 SCAN = [f'POST {ISSUES} per content for 10m', '--search', f'GET {ISSUES}?since={{since}}', '--marker', 'body']
-LOWER = '[a-z]{1,64}'
+LOWER, NAME = '[a-z]{1,64}', '[a-z0-9._-]+'
 
 
 class Forge(Handler):
-    """A write lowercases the repository's name, and a search does not. An unknown repository gets 404."""
+    """A write lowercases the repository's name, and a search does not. An unknown repository has no issues."""
 
     def place(self):
         url = urllib.parse.urlsplit(self.path)
@@ -26,8 +26,6 @@ class Forge(Handler):
     def do_GET(self):
         repo, title = self.place()
         hits = [issue for issue in self.server.issues if issue['repo'] == repo and title in ('', issue['title'])]
-        if 'repo=' not in self.path and repo not in ('shop', 'web-app', '%FF%20'):
-            return self.respond(404, {})
         is_single = self.path.endswith('/' + title)
         if (is_single or self.server.has_no_empty_list) and not hits:
             return self.respond(404, {})
@@ -37,7 +35,7 @@ class Forge(Handler):
         fields, (repo, _) = json.loads(self.rfile.read(int(self.headers['Content-Length']))), self.place()
         fault = self.server.faults.pop(0) if self.server.faults else None
         if fault != 'before':
-            self.server.issues.append({**fields, 'repo': repo if '%' in repo else repo.lower(),
+            self.server.issues.append({**fields, 'repo': repo.lower(),
                                        'id': 1001 + len(self.server.issues),
                                        'created_at': datetime.datetime.now(datetime.timezone.utc).isoformat()})
         return self.respond(502, {}) if fault else self.respond(201, self.server.issues[-1])
@@ -69,11 +67,11 @@ def fails(user, moment, write):
 @pytest.mark.parametrize('options, restricted', [(SCAN, {}), ([BY_TITLE, '--search', f'GET {ISSUES}?title={{title}}'],
                                                               {'title': LOWER})], ids=['scan', 'by'])
 def test_write_to_another_repository_is_finished_once(user, options, restricted):
-    """Its name need not even be UTF-8."""
     values, said = init(user, *options)
-    assert values == {'owner': '.*', 'repo': '.*', **restricted}
+    assert values == {'owner': NAME, 'repo': NAME, **restricted}
     assert ('only for {title} values like `first`.' in said) == bool(restricted) and '{repo} values' not in said
-    for moment, repo, title in ('before', 'web-app', 'lost'), ('after', 'web-app', 'made'), ('before', '%FF%20', 'odd'):
+    assert '.*' not in said
+    for moment, repo, title in ('before', 'web-app', 'lost'), ('after', 'web-app', 'made'), ('before', 'v2.x_y', 'odd'):
         ran, made = fails(user, moment, opens(repo, title))
         assert (ran.returncode, made) == (0, 1)
 
@@ -81,32 +79,46 @@ def test_write_to_another_repository_is_finished_once(user, options, restricted)
 @pytest.mark.every_case
 @pytest.mark.parametrize('options', [SCAN, [BY_TITLE, '--search', f'GET {ISSUES}?title={{title}}']], ids=['scan', 'by'])
 def test_lowercased_name_is_not_written_twice(user, options):
-    """The search gets 404 for the name as it was sent, which is not the empty list that proves absence."""
+    """The search gets an empty list for the name as it was sent."""
     init(user, *options)
     user.file.write_text(user.file.read_text().replace('finish: 10m', 'finish: 3s'))
     ran, made = fails(user, 'after', opens('Web-App', 'made'))
     assert (ran.returncode, made) == (1, 1)
 
 
+def test_tested_characters_are_allowed_too(user):
+    values, _ = init(user, *SCAN, script=opens('a~b', 'first'))
+    assert values == {'owner': NAME, 'repo': '[a-z0-9._~-]+'}
+    ran, made = fails(user, 'before', opens('c~d', 'lost'))
+    assert (ran.returncode, made) == (0, 1)
+
+
+def test_capitals_of_a_title_do_not_allow_them_in_a_name(user):
+    init(user, BY_TITLE, '--search', 'GET /issues?repo={repo}&title={title}', script=opens('shop', 'First'))
+    user.file.write_text(user.file.read_text().replace('finish: 10m', 'finish: 3s'))
+    ran, made = fails(user, 'after', opens('WebApp', 'Made'))
+    assert (ran.returncode, made) == (1, 1)
+
+
 RESTRICTED = {
-    'absent by 404': (BY_TITLE, f'{ISSUES}/{{title}}', {}, LOWER),
-    '404 for an empty list': (BY_TITLE, f'{ISSUES}?title={{title}}', {'has_no_empty_list': True}, LOWER),
-    'in by': (f'POST {ISSUES} by repo,title', f'{ISSUES}?title={{title}}', {}, None),
-    'in the query': (BY_TITLE, '/issues?repo={repo}&title={title}', {}, LOWER),
-    'also in the query': (BY_TITLE, f'{ISSUES}?repo={{repo}}&title={{title}}', {}, None),
-    "ends the search's path": (BY_TITLE, '/repos/{owner}/{repo}?title={title}', {}, None),
+    'absent by 404': (BY_TITLE, f'{ISSUES}/{{title}}', {}, {'owner': LOWER}),
+    '404 for an empty list': (BY_TITLE, f'{ISSUES}?title={{title}}', {'has_no_empty_list': True}, {'owner': LOWER}),
+    'in by': (f'POST {ISSUES} by repo,title', f'{ISSUES}?title={{title}}', {}, {'owner': NAME}),
+    'in the query': (BY_TITLE, '/issues?repo={repo}&title={title}', {}, {}),
+    'also in the query': (BY_TITLE, f'{ISSUES}?repo={{repo}}&title={{title}}', {}, {'owner': NAME}),
+    "ends the search's path": (BY_TITLE, '/repos/{owner}/{repo}?title={title}', {}, {'owner': NAME}),
     "ends the write's path": ('POST /repos/{owner}/{repo} by title', f'{ISSUES}?title={{title}}',
-                              {'script': opens('shop', 'first', '')}, None),
-    'also a field': (BY_TITLE, f'{ISSUES}?title={{title}}', {'script': opens('shop', 'first', repo='shop')}, None),
+                              {'script': opens('shop', 'first', '')}, {'owner': NAME}),
+    'also a field': (BY_TITLE, f'{ISSUES}?title={{title}}', {'script': opens('shop', 'first', repo='shop')}, {'owner': NAME}),
 }
 
 
 @pytest.mark.every_case
-@pytest.mark.parametrize('rule, search, more, plain', RESTRICTED.values(), ids=RESTRICTED)
-def test_other_parameters_stay_restricted(user, rule, search, more, plain):
-    """A mapping is written only if {owner} is unrestricted. The API has made the write under another name."""
+@pytest.mark.parametrize('rule, search, more, owner', RESTRICTED.values(), ids=RESTRICTED)
+def test_other_parameters_stay_restricted(user, rule, search, more, owner):
+    """The API has made the write under another name."""
     values, said = init(user, rule, '--search', f'GET {search}', **more)
-    assert values == (plain or {'owner': '.*', 'repo': LOWER, 'title': LOWER}) and '{repo} values like `shop`' in said
+    assert values == {**owner, 'repo': LOWER, 'title': LOWER} and '{repo} values like `shop`' in said
     user.file.write_text(user.file.read_text().replace('finish: 10m', 'finish: 3s'))
     write = more.get('script', opens('shop', 'first')).replace('shop', 'Web-App')
     ran, made = fails(user, 'after', write)
