@@ -71,12 +71,11 @@ static bool has_long_period(const struct init_write *write)
 	return !value_duration(write->rule.duration, &ms) || ms >= SUGGESTED_MS;
 }
 
-/* The user's rule for this route alone, with a period that is long enough for the suggestions. */
+/* The user's rule for this route alone. A suggestion never changes which repeats it drops. */
 static const char *rule_of(const struct init_write *write, const char *ending, struct arena *mem)
 {
 	const struct rule_unique *key = &write->rule.named.unique;
-	struct str period = has_long_period(write) ? write->rule.duration : STR(SUGGESTED);
-	struct str text = write->route;
+	struct str period = write->rule.duration, text = write->route;
 
 	for (size_t i = 0; i < key->count; i++)
 		text = arena_printf(mem, "%.*s%s%.*s", STR_ARG(text), i ? "," : " by ",
@@ -126,7 +125,9 @@ void init_recovery_advise(const struct init_write *write, enum search_proof proo
 								"--finish (docs/reference/init.md)"
 				  : has_long_period(write)    ? ADD_FINISH
 							      : ADD_FINISH
-					  " and, in its rule, `for " SUGGESTED "`",
+					  ". That needs `for " SUGGESTED
+					  "` in its rule, which also drops an "
+					  "intended repeat, so do not use it for money",
 				  STR(""));
 		return;
 	}
@@ -139,7 +140,7 @@ void init_recovery_advise(const struct init_write *write, enum search_proof proo
 		arena_printf(mem, "--protect %s --search %s%s%s",
 			     SHELL_WORD(rule_of(write, "", mem)), SHELL_WORD(search_of(write, mem)),
 			     rule_allows_equal_writes(key) ? " --marker FIELD" : "",
-			     is_tool ? "" : " --finish " SUGGESTED));
+			     is_tool || !has_long_period(write) ? "" : " --finish " SUGGESTED));
 	if (key->is_per_content)
 		init_note(write, "if losing it is worse than repeating it, use `hold 0s` instead",
 			  arena_printf(mem, "--protect %s",

@@ -223,6 +223,34 @@ def test_full_page_proves_no_absence(user: User, query: str, listed: Callable[[l
     assert retried(user, board, '502 after', 'Beyond') == (22, 1)
 
 
+@pytest.mark.every_case
+@pytest.mark.parametrize('query, listed, fault, result', [
+    ('', lambda items: items[:20], '502 after', (22, 1)),
+    ('', lambda items: {'data': items[:20]}, '502 after', (22, 1)),
+    ('?limit=100', list, '502 before', (0, 1)),
+    ('', lambda items: {'data': items, 'total': len(items)}, '502 before', (0, 1)),
+    ('', lambda items: {'data': items, 'has_more': False}, '502 before', (0, 1)),
+    ('', lambda items: newest(items)[:20], '502 before', (0, 1))],
+    ids=['cut', 'cut in an envelope', 'room', 'total', 'end mark', 'reaches older items'])
+def test_long_list_needs_a_sign_of_its_end(user: User, query: str, listed: Callable[[list[Item]], object], fault: str,
+                                           result: tuple[int, int]) -> None:
+    """The list was short for `init`. Some of these APIs stop at 20 items without saying so."""
+    board = Board(listed=listed)
+    init(user, board, '--marker', 'ref', '--search', f'GET /v1/messages{query}')
+    for number in range(25):
+        board.add({**MESSAGE, 'text': f'Batch {number}', 'ref': 'a' * 32}, HOUR)
+    board.items.sort(key=lambda item: item['created_at'])
+    assert retried(user, board, fault, 'Beyond') == result
+
+
+def test_list_that_is_already_cut_is_not_called_consistent(user: User) -> None:
+    board = Board(listed=lambda items: items[-10:])
+    for number in range(10):
+        board.add({**MESSAGE, 'text': f'Batch {number}'}, 72 * HOUR)
+    said = init(user, board, '--marker', 'ref', '--search', 'GET /v1/messages').stderr
+    assert "may fill the API's default page" in said and 'consistent' not in action(user)['probe']['scan']
+
+
 def test_newest_page_that_reaches_older_items_proves_absence(user: User) -> None:
     """The pages that follow it do not matter."""
     board = Board(listed=lambda items: {'data': newest(items)[:3], 'has_more': True, 'total': 90})
@@ -380,17 +408,21 @@ def test_field_may_be_named_hold(user: User) -> None:
 
 
 @pytest.mark.every_case
-@pytest.mark.parametrize('key, settings', [('per content', ['finish', 'hold']), ('by channel for 1m', ['finish'])])
+@pytest.mark.parametrize('key, settings', [
+    ('per content', ['probe', 'hold']), ('per content for 1h', ['finish', 'hold']), ('by channel for 1m', ['probe']),
+    ('by channel', ['finish'])])
 def test_printed_choices_can_be_pasted(user: User, key: str, settings: list[str]) -> None:
-    """Only the marker's field is left to the user."""
+    """Only the marker's field is left to the user, and no choice adds or changes a `for`."""
     said = init(user, Board(), rule=f'POST /v1/messages {key}').stderr
     choices = re.findall('--protect .*', said)
+    unique = action(user)['unique']
     assert 'waits for an operator' in said and 'keep this rule' in said
     for number, (choice, setting) in enumerate(zip(choices, settings, strict=True), 2):
         user.file.unlink()
         channel = 'canary-1' if '--marker' in choice else f'canary-{number}'
         user.init(*shlex.split(choice.replace('FIELD', 'text')), script=sends({'channel': channel}))
         assert setting in {**action(user), **action(user)['unique']}
+        assert action(user)['unique'].get('for') == unique.get('for')
 
 
 SCAN = '--search "GET /a" --marker text'
