@@ -236,6 +236,9 @@ static void handle_file(void *owner, const char *host, const char *path)
 		installer->failures++;
 	else if (!installer->is_quiet && (!installer->offer || installer->listing.len))
 		host_print_listing(host, path, buf_str(&installer->listing));
+	if (installer->are_files_named && installer->rewrite.program &&
+	    str_starts_with(buf_str(&installer->listing), STR(HOST_UNKNOWN_FORMAT)))
+		installer->failures++;
 	buf_fini(&installer->listing);
 	buf_fini(&text);
 	host_file_fini(&file);

@@ -51,6 +51,20 @@ static void report_invalid(const char *path, const struct document *document)
 				document->error);
 }
 
+/* A known host's file may have only other settings, unless it exists just for MCP. */
+static bool may_hide_servers(const char *path, const struct host_place *place,
+			     const struct document *document)
+{
+	const char *slash = strrchr(path, '/');
+	const struct document_node *member = document->root->first;
+
+	if (place->kind && !strstr(slash ? slash : path, "mcp"))
+		return false;
+	while (place->kind && member && !document_first(member))
+		member = member->next;
+	return member != NULL;
+}
+
 bool host_entries_rewrite(const struct rewrite *rewrite, const char *path, struct str text,
 			  struct buf *listing, struct buf *out)
 {
@@ -79,9 +93,9 @@ bool host_entries_rewrite(const struct rewrite *rewrite, const char *path, struc
 		command_message("%s was not changed, because there is not enough memory to edit "
 				"it; free some, or raise the limit (ulimit -v)",
 				path);
-	if (r == REWRITE_NO_LIST && listing && !host.place.kind && document.root->first)
-		buf_printf(listing, "  unknown format: it has no mcpServers, mcp_servers or "
-				    "servers;\n  " BY_HAND "\n");
+	if (r == REWRITE_NO_LIST && listing && may_hide_servers(path, &host.place, &document))
+		buf_printf(listing, HOST_UNKNOWN_FORMAT "it has no mcpServers, mcp_servers or "
+							"servers;\n  " BY_HAND "\n");
 	host_settings_fini(&host);
 	arena_fini(&mem);
 	return r == 0 || r == REWRITE_NO_LIST;

@@ -4,6 +4,9 @@
 
 #include "mcp/install/rewrite.h"
 
+/* Starts the listing of a file whose servers, if it has any, cannot be read. */
+#define HOST_UNKNOWN_FORMAT "  unknown format: "
+
 #define HOST_FILE_TRACKED "git tracks its file; to convert it anyway, name that file"
 
 /* For rewrite.is_file. */

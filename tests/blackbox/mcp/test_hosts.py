@@ -75,16 +75,27 @@ def test_predefined_variables_and_codex_without_any(user):
 
 
 @pytest.mark.every_case
-@pytest.mark.parametrize('name, text, install_status', [
-    ('opencode.json', '{"mcp": {"s": {"type": "local", "command": ["server"]}}}', 0),
-    ('settings.json', '{"context_servers": {"s": {"command": "server"}}}', 0),
-    ('config.yaml', 'extensions:\n  s:\n    cmd: server\n', 1)])
-def test_an_unknown_format_is_called_unknown(user, name, text, install_status):
+@pytest.mark.parametrize('name, text', [
+    ('opencode.json', '{"mcp": {"s": {"type": "local", "command": ["server"]}}}'),
+    ('settings.json', '{"context_servers": {"s": {"command": "server"}}}'),
+    ('.mcp.json', '{"github": {"type": "http", "url": "http://127.0.0.1:1/mcp"}}'),
+    ('.cursor/mcp.json', '{"s": {"command": "server"}}'),
+    ('config.yaml', 'extensions:\n  s:\n    cmd: server\n')])
+def test_an_unknown_format_is_called_unknown(user, name, text):
     file = write(user.project / name, text)
-    for ran in user.init(file, status=1), user.install(file, status=install_status):
+    for ran in user.init(file, status=1), user.install(file, status=1):
         said = ran.stdout + ran.stderr
         assert 'unknown format' in said and 'by hand' in said and 'no MCP servers' not in said and 'invalid' not in said
     assert file.read_text() == text
+
+
+def test_found_files_without_a_list_of_servers(user):
+    """Only the plugin's file has servers, and it does not fail a command that did not name it."""
+    write(user.project / '.mcp.json', '{"github": {"type": "http", "url": "http://127.0.0.1:1/mcp"}}')
+    write(user.project / '.vscode/mcp.json', '{"inputs": []}')
+    write(user.project / '.gemini/settings.json', '{"ui": {"theme": "dark"}}')
+    said = user.install('--yes').stdout
+    assert (said.count('unknown format'), said.count('no MCP servers')) == (1, 2)
 
 
 @pytest.mark.every_case
