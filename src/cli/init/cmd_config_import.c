@@ -27,12 +27,34 @@ static size_t list_values(const struct command_call *call, size_t option, const 
 	return count;
 }
 
+/* An operationId may have spaces, so it reaches to the rule's last `by`, or else its last `per`. */
+static struct str escape_operation(struct str rule, struct arena *mem)
+{
+	size_t by = 0, per = 0;
+	struct str name, word, escaped = STR("");
+
+	if (!str_starts_with(rule, STR(PATTERN_OPERATION)))
+		return rule;
+	for (size_t i = 0; i < rule.len; i++) {
+		by = str_starts_with(str_from_index(rule, i), STR(" by ")) ? i : by;
+		per = str_starts_with(str_from_index(rule, i), STR(" per ")) ? i : per;
+	}
+	name = str_trim(str_after(str_cut(rule, by ? by : per), STR(":")));
+	if (!name.len)
+		return rule;
+	while (str_split(&name, ' ', &word))
+		escaped = arena_printf(mem, "%.*s%.*s%s", STR_ARG(escaped), STR_ARG(word),
+				       name.at ? "%20" : "");
+	return arena_printf(mem, PATTERN_OPERATION "%.*s%.*s", STR_ARG(escaped),
+			    STR_ARG(str_from_index(rule, by ? by : per)));
+}
+
 /* False after a message. */
 static bool read_rule(const char *text, struct arena *mem, struct import_rule *out)
 {
 	struct init_rule rule = {0};
-	const char *wrong =
-		init_rule_read(&rule, INIT_PROTECT, import_glob(str_from(text), mem), mem);
+	struct str escaped = escape_operation(str_trim(str_from(text)), mem);
+	const char *wrong = init_rule_read(&rule, INIT_PROTECT, import_glob(escaped, mem), mem);
 	struct buf lines;
 
 	if (!wrong) {

@@ -46,6 +46,14 @@ def test_route_shapes(start_gate, upstream, tmp_path, path, target):
     assert upstream.effects(since=mark) == 1
 
 
+@pytest.mark.parametrize('name, key', [
+    ('Trigger Job Run', 'per task'), ('Create Token for User', 'per content for 10m hold 0s'),
+    ('Find Job by Name', 'by text per task for 1d'), ('Set Rate per Minute', 'by text')])
+def test_operation_id_may_have_spaces(tmp_path, name, key):
+    content = document({'/a': {**NOTE, 'operationId': name}, '/b': {**NOTE, 'operationId': name.split()[0]}})
+    assert routes(protect(tmp_path, content, f'op:{name} {key}')) == ['/a']
+
+
 def test_swagger_2(tmp_path):
     assert_has_text(tmp_path, document({
         '/issues': {'parameters': [{'name': 'body', 'in': 'body', 'schema': {'$ref': '#/definitions/Issue'}}]},
