@@ -23,6 +23,8 @@ reads:
   # Tokens and socket URLs must never be stored or replayed.
   - POST /api/oauth.v2.access
   - POST /api/apps.connections.open
+  # Nor may an upload's URL, or another file with the same name and length would get it.
+  - POST /api/files.getUploadURLExternal
   - POST /api/api.test
   - POST /api/auth.test
   - POST /api/auth.teams.list

@@ -20,8 +20,8 @@ static void put_action(const struct snippet *snippet, const char *sentence)
 	"The command makes equal writes on purpose, and `for` would drop them. To cover a "        \
 	"restart,\n" OWN_ID
 #define ONLY_MESSAGES                                                                              \
-	"`for` also replays an intended repeat, so do not use it for money or commands. To cover " \
-	"their restart,\n" OWN_ID
+	"`for` also replays an intended repeat, so do not use it for money, commands or a step\n"  \
+	"that returns an ID or URL for the next. To cover their restart,\n" OWN_ID
 
 /* A route's writes in one case. */
 struct repeat {

@@ -237,8 +237,9 @@ static const char *way_out_of_difference(const struct request *request)
 		return "If the header does not change the write, list it in tokens.ignore_headers, "
 		       "or in accounts.credential_headers if it is a credential";
 	if (decided->is_second_request)
-		return "Under `per: task`, may_differ covers only an attempt's first request, so a "
-		       "reworded retry needs a new Counterfoil-Attempt or run";
+		return "Under `per: task`, may_differ covers only an attempt's first request. "
+		       "Reword it in a new Counterfoil-Attempt or run, or mark generated fields "
+		       "`server_assigned`";
 	if (request->result.state == STATE_AWAITING_APPROVAL ||
 	    request->result.state == STATE_QUEUED)
 		return "To send this request instead, first cancel the waiting one with op cancel";

@@ -14,7 +14,8 @@
 /* How to stop an identical write that follows a success. */
 #define REPEAT_ADVICE                                                                              \
 	"To stop that, use `unique: {by: [FIELD]}` if it has an ID. Otherwise add `for: 10m` "     \
-	"if it is a message, but not for money or a command"
+	"if it is a message, but not for money, a command or a step that returns an ID or URL "    \
+	"for the next"
 
 struct undeclared_writes;
 

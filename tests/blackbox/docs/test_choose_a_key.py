@@ -37,6 +37,8 @@ class Recipe:
         settings['upstreams']['default']['url'] = upstream.url
         for action in settings['actions'].values():
             action.update(overrides)
+            for name in [name for name, value in overrides.items() if value is None]:
+                del action[name]
         self.gate = start_gate(config=json.dumps(settings), env=env)
         self.api_key = self.gate.key('shop', 'bot')['key']
 
@@ -209,6 +211,29 @@ def test_restarted_digest_with_new_links_and_tokens_finishes(recipe, upstream, o
         if mail.post('/v1/mails', headers, {'to': to, 'html': attempt, 'unsubscribe_url': attempt}).status >= 400:
             break
     assert ''.join(seen.json()['to'] for seen in upstream.seen()) == mailed
+
+
+@pytest.mark.parametrize('overrides, retry', [({}, 201), ({'fields': None, 'unknown_fields': None}, 422)])
+def test_signed_retry_gets_its_order(recipe, upstream, overrides, retry):
+    # Without the recipe's `fields`, the refusal names them.
+    exchange = recipe('An SDK that signs each retry', **overrides)
+    headers = {'Counterfoil-Key': exchange.api_key, 'Counterfoil-Task': 'rebalance',
+               'Content-Type': 'application/x-www-form-urlencoded'}
+    bodies = [f'symbol=BTC&side=BUY&price=9&quantity={quantity}&timestamp={call}&newClientOrderId=x-{call}'
+              f'&signature={str(call) * 64}'.encode() for call, quantity in enumerate([1, 1, 2])]
+    responses = [exchange.gate.post('/api/v3/order', headers=headers, body=body) for body in bodies]
+    assert [each.status for each in responses] == [201, retry, 422]
+    assert [seen.body for seen in upstream.seen()] == bodies[:1]
+    assert retry == 201 or '{type: any, server_assigned: true}' in responses[1].json()['detail']
+
+
+def test_each_uploaded_file_is_shared_once(recipe, upstream):
+    chat = recipe('An upload in several steps')
+    for number, digest in enumerate('aab'):
+        shared = chat.post('/api/files.completeUploadExternal', {'X-File-Digest': digest * 64},
+                           {'channel_id': 'C1', 'files': [{'id': f'F{number}', 'title': 'report.pdf'}]})
+        assert shared.status == 201
+    assert [seen.json()['files'][0]['id'] for seen in upstream.seen()] == ['F0', 'F2']
 
 
 def test_write_without_an_id_follows_its_content(recipe, upstream):

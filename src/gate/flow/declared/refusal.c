@@ -248,9 +248,13 @@ static void explain_difference(const struct request *request, const struct decla
 	if (has_name(&fields->changed) || has_name(&fields->one_sided))
 		advise_may_differ(request, fields, out);
 	if (is_second)
-		buf_printf(out,
-			   " Under `per: task`, may_differ covers only an attempt's first request, "
-			   "so a reworded retry needs a new Counterfoil-Attempt or run.");
+		buf_printf(
+			out,
+			" Under `per: task`, may_differ covers only an attempt's first request, "
+			"so a reworded retry needs a new Counterfoil-Attempt or run. If the client "
+			"generates a field of the body for each request, keep it out of `by`, and "
+			"add `unknown_fields: keep` and `fields: {FIELD: {type: any, "
+			"server_assigned: true}}`.");
 	if (match->sender.headers.count)
 		buf_printf(out, " Add the header to accounts.tenant_headers if it selects a "
 				"tenant, to accounts.credential_headers if it is a credential, or "

@@ -141,7 +141,7 @@ def test_advice(start, kind):
                  r'/pay: .*amount\. Add that to `by`.*`may_differ`.*\. Only if the first write did nothing, '
                  r'add `failed_when` and use op repeat --free-key$',
                  r'/checked: .*text\. Add that to .*Only if the first write did nothing, use op repeat',
-                 r"/post: .*only an attempt's first request",
+                 r"/post: .*only an attempt's first request.*mark generated fields `server_assigned`$",
                  r'(?i)other-caller.*(header Authorization|variable API_TOKEN).*same_user: true`$'):
         assert re.search(line, lines, re.M), report
 
