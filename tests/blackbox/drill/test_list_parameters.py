@@ -109,7 +109,8 @@ RESTRICTED = {
     "ends the search's path": (BY_TITLE, '/repos/{owner}/{repo}?title={title}', {}, {'owner': NAME}),
     "ends the write's path": ('POST /repos/{owner}/{repo} by title', f'{ISSUES}?title={{title}}',
                               {'script': opens('shop', 'first', '')}, {'owner': NAME}),
-    'also a field': (BY_TITLE, f'{ISSUES}?title={{title}}', {'script': opens('shop', 'first', repo='shop')}, {'owner': NAME}),
+    'also a field': (BY_TITLE, f'{ISSUES}?title={{title}}', {'script': opens('shop', 'first', repo='shop')},
+                     {'owner': NAME}),
 }
 
 
