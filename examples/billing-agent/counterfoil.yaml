@@ -19,7 +19,7 @@ actions:
       get: "/v1/payments?invoice_id={invoice_id}"
       found: {status: 200, at: /data/0, as: 201}
       absent: {status: 200, empty: /data}
-      values: 'INV-[0-9]+'
+      values: 'inv_[a-z0-9_]+'
       settle: 1s            # how long a payment can take to appear; a real API needs minutes
   receipts.send:
     tool: mail/send_receipt
