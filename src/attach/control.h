@@ -54,6 +54,7 @@ struct attach_task {
 /* What identifies a local MCP server besides its name. Digests; 0: it has none. */
 struct attach_server {
 	uint64_t secrets, destination;
+	uint64_t arguments, variables; /* all that an installed entry gives it; 0: unknown */
 };
 
 struct attach_hello {

@@ -51,7 +51,7 @@ class Simulation(unittest.TestCase):
         for part in ('request-differs', 'other-caller', 'key-reused', 'outcome-unknown', 'approval-denied',
                      'probe: found', 'on may_differ', 'on same_user', 'is freed and', 'expires and',
                      'file: is refused', 'fault: crash', 'kind mcp', 'kind remote',
-                     'file: is accepted', 'pause: refuses', 'delivered twice', 'resolve by a probe',
+                     'file: is accepted', 'pause: refuses', 'delivered twice', 'resolve by a probe', 'is installed',
                      'access: is denied', 'access: is restored', 'budget-exceeded', 'lock-held', 'command: release',
                      'job: has failed', 'cannot be polled', 'another amount', 'a freed write', 'gets the failure',
                      'operation-cancelled', 'is acknowledged', 'is inconclusive', 'nothing is held',

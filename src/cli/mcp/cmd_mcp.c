@@ -5,6 +5,7 @@
 #include "attach/control.h"
 #include "cli/command.h"
 #include "cli/local_gateway.h"
+#include "cli/mcp/entry_variables.h"
 #include "cli/mcp/server_proxy.h"
 #include "cli/serve/mcp_config.h"
 #include "cli/serve/run_gateway.h"
@@ -37,6 +38,7 @@ enum {
 	OPTION_DATA,
 	OPTION_INSTALLED,
 	OPTION_PROJECT,
+	OPTION_HOST_FILE,
 	OPTION_HEADER,
 	OPTION_CONVERTED,
 };
@@ -63,6 +65,9 @@ static const struct command_option options[] = {
 	 "marks an entry that mcp uninstall unwraps; under\n"
 	 "per: content, each directory has its own writes"},
 	{REWRITE_PROJECT, "DIR", "each such project has its own writes too", .may_be_empty = true},
+	{REWRITE_HOST_FILE, "FILE",
+	 "the file with this entry, whose variables are\n"
+	 "part of the caller of a write with `by`"},
 	{REMOTE_HEADER_OPTION, "NAME:VARIABLE",
 	 "have mcp-remote send this header, whose value is\n"
 	 "part of the caller's identity",
@@ -315,6 +320,17 @@ static int join_run(struct server_proxy *proxy, struct attach_client *attach)
 	return status;
 }
 
+static void identify_entry(const struct command_call *call, struct attach_hello *hello)
+{
+	struct buf names;
+
+	mcp_identity_set_arguments(hello, call->program);
+	buf_init(&names, MCP_LAUNCH_MAX);
+	if (entry_variables_find(call->options[OPTION_HOST_FILE], hello->name, &names))
+		mcp_identity_set_variables(hello, buf_str(&names));
+	buf_fini(&names);
+}
+
 static int prepare(const struct command_call *call, struct server_proxy *proxy,
 		   struct attach_client *attach)
 {
@@ -328,6 +344,8 @@ static int prepare(const struct command_call *call, struct server_proxy *proxy,
 	if (status != EXIT_DONE)
 		return status;
 	mcp_wrap_prepare(attach, proxy->command ? call->program : NULL);
+	if (proxy->command && attach->hello.is_installed)
+		identify_entry(call, &attach->hello);
 	if (prepare_bridge(call, &attach->hello) != EXIT_DONE)
 		return EXIT_NOT_SO;
 	if (proxy->command && getenv(ATTACH_DRILL_VARIABLE))
@@ -452,7 +470,9 @@ static int run_tools(const struct command_call *call)
 
 static const struct command_section sections[] = {
 	{"Options that mcp install writes",
-	 REWRITE_MARK " " REWRITE_PROJECT " " REMOTE_HEADER_OPTION " " CONVERSION_MARK, NULL},
+	 REWRITE_MARK " " REWRITE_PROJECT " " REWRITE_HOST_FILE " " REMOTE_HEADER_OPTION
+		      " " CONVERSION_MARK,
+	 NULL},
 	{0},
 };
 

@@ -224,6 +224,8 @@ static void handle_file(void *owner, const char *host, const char *path)
 	buf_init(&installer->listing, HOST_FILE_MAX);
 	installer->files++;
 	installer->real_path = file.path;
+	installer->rewrite.host_file =
+		!error && json_is_utf8(str_from(file.path)) ? file.path : NULL;
 	fflush(stdout);
 	if (error)
 		command_message("cannot read %s: %s", path, error);

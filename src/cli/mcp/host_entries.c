@@ -101,6 +101,22 @@ bool host_entries_rewrite(const struct rewrite *rewrite, const char *path, struc
 	return r == 0 || r == REWRITE_NO_LIST;
 }
 
+void host_entries_visit(const char *path, struct str text,
+			void (*report)(void *owner, const struct rewrite_entry *entry), void *owner)
+{
+	struct arena mem;
+	struct document document = {.text = text, .format = format_of(path, text), .mem = &mem};
+	struct buf unused;
+
+	arena_init(&mem, TREE_MEMORY);
+	buf_init(&unused, 0);
+	if (document_read(&document) == 0)
+		(void)rewrite_servers(&(struct rewrite){.report = report, .owner = owner},
+				      &document, &unused);
+	buf_fini(&unused);
+	arena_fini(&mem);
+}
+
 void host_print(const char *format, ...)
 {
 	va_list arguments;

@@ -19,6 +19,11 @@ bool host_is_file(const char *path);
 bool host_entries_rewrite(const struct rewrite *rewrite, const char *path, struct str text,
 			  struct buf *listing, struct buf *out);
 
+/* Reports the same entries, without a message or a new text. An invalid file has none. */
+void host_entries_visit(const char *path, struct str text,
+			void (*report)(void *owner, const struct rewrite_entry *entry),
+			void *owner);
+
 /* Prints one line, escaped. A terminal gets it broken between words. */
 void host_print(const char *format, ...) __attribute__((format(printf, 1, 2)));
 

@@ -1,6 +1,7 @@
 cli_sources += files(
   'cmd_mcp.c',
   'cmd_mcp_install.c',
+  'entry_variables.c',
   'host_entries.c',
   'install_coverage.c',
   'server_proxy.c',

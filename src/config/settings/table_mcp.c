@@ -127,7 +127,8 @@ const struct setting setting_mcp_rows[] = {
 	 .kind = KIND_BOOL,
 	 .at = IN_SERVER(same_user),
 	 .example = "true",
-	 .help = "Like an upstream's same_user, for this server's credentials."},
+	 .help = "Like an upstream's same_user, for this server's credentials and for edits of "
+		 "its installed entry."},
 	{.name = SERVER_PREFIX "read",
 	 .kind = KIND_STRINGS,
 	 .at = IN_SERVER(read),

@@ -30,6 +30,7 @@ enum { ENTRIES_SIZE_MAX = 16 * 1024 * 1024 };
 #define SECRET_SOURCE	   "$"
 #define DESTINATION_SOURCE "%"
 #define DIRECTORY	   "&"
+#define ENTRY_SOURCE	   "*"
 
 struct collection {
 	const struct sender_rules *rules;
@@ -72,6 +73,8 @@ int sender_digests_make(const struct sender_rules *rules, const struct request_s
 	if (sender->attempt.len)
 		add(&it, HEADER_FACT, STR("attempt"), sender->attempt);
 	add_number(&it, HEADER_FACT, STR("destination"), (uint64_t)sender->destination);
+	add_number(&it, HEADER_FACT, STR("arguments"), sender->arguments);
+	add_number(&it, HEADER_FACT, STR("variables"), sender->variables);
 	if (upstream) {
 		add(&it, HEADER_UPSTREAM, upstream->name, STR(""));
 		add_number(&it, HEADER_UPSTREAM, STR(DIRECTORY), (uint64_t)sender->directory);
@@ -153,9 +156,10 @@ static void add_sources(struct collection *it, const struct attach_sources *sour
 	add(it, HEADER_UPSTREAM, STR(SOURCES_KNOWN), STR(""));
 	for (size_t i = 0; i < sources->count; i++) {
 		const struct attach_source *source = &sources->items[i];
-		struct str name = arena_printf(
-			it->mem, "%s%s", source->is_secret ? SECRET_SOURCE : DESTINATION_SOURCE,
-			source->name);
+		const char *prefix = source->kind == SOURCE_ENTRY    ? ENTRY_SOURCE
+				     : source->kind == SOURCE_SECRET ? SECRET_SOURCE
+								     : DESTINATION_SOURCE;
+		struct str name = arena_printf(it->mem, "%s%s", prefix, source->name);
 
 		it->values.is_spoiled |= !name.at;
 		add_number(it, HEADER_UPSTREAM, name, source->digest);
@@ -267,6 +271,7 @@ static void add_header(struct collection *it, const struct http_field *field)
 struct comparing {
 	const struct sender_rules *rules;
 	bool is_query, is_same_user;
+	bool ignores_entry;
 	bool lacks_sources; /* one of the two does */
 	struct sender_comparison result;
 };
@@ -295,8 +300,10 @@ static void compare_fact(struct comparing *it, struct str name, enum header_chan
 			action && action->unique.is_per_task && change == HEADER_CHANGED;
 	else if (str_equal(name, STR("secret")))
 		relate(it, SENDER_OTHER_CREDENTIAL, none);
-	else
+	else if (!name_is_among(name, "arguments variables"))
 		relate(it, SENDER_OTHER_DESTINATION, none);
+	else if (change == HEADER_CHANGED && !it->ignores_entry) /* 0.10.0 stored neither */
+		relate(it, SENDER_OTHER_ENTRY, none);
 }
 
 static bool is_idempotency_key(const struct sender_rules *rules, struct str name)
@@ -340,9 +347,10 @@ static void compare_header(struct comparing *it, struct header_name name, enum h
 /* These entries come last, so the relation is known. */
 static void compare_source(struct comparing *it, struct str name)
 {
-	struct str prefix = it->result.relation == SENDER_OTHER_DESTINATION
-				    ? STR(DESTINATION_SOURCE)
-				    : STR(SECRET_SOURCE);
+	enum sender_relation relation = it->result.relation;
+	struct str prefix = relation == SENDER_OTHER_DESTINATION ? STR(DESTINATION_SOURCE)
+			    : relation == SENDER_OTHER_ENTRY	 ? STR(ENTRY_SOURCE)
+								 : STR(SECRET_SOURCE);
 
 	it->lacks_sources |= str_equal(name, STR(SOURCES_KNOWN));
 	if (!it->lacks_sources && str_starts_with(name, prefix))
@@ -432,7 +440,8 @@ struct sender_comparison sender_compare(const struct sender_rules *rules, struct
 	header_digests_visit(given, STR(""), take_inventory, &own);
 	upstream = settings_upstream(rules->settings,
 				     own.upstream.len ? own.upstream : first.upstream);
-	it.is_same_user = upstream && upstream->same_user && own.has_credential;
+	it.ignores_entry = upstream && upstream->same_user;
+	it.is_same_user = it.ignores_entry && own.has_credential;
 	header_digests_visit(stored, given, compare_entry, &it);
 	return it.result;
 }

@@ -260,7 +260,8 @@ static const char *way_out_of_caller(const struct request *request)
 
 	if (decided->relation == SENDER_OTHER_SIGNATURE)
 		advice = SIGNATURE_ADVICE;
-	else if (decided->relation == SENDER_OTHER_DESTINATION)
+	else if (decided->relation == SENDER_OTHER_DESTINATION ||
+		 decided->relation == SENDER_OTHER_ENTRY)
 		advice = "If this is a retry, restore the server's earlier value";
 	else if (decided->relation <= SENDER_OTHER_CREDENTIAL &&
 		 policy_upstream(&request->policy)->same_user)

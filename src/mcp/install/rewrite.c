@@ -142,6 +142,8 @@ static void add_missing_options(struct editing *editing, const struct server *se
 
 	if (rewrite->config && !find_option(server, "--config", NULL))
 		editing_add_option(editing, "--config", rewrite->config);
+	if (rewrite->host_file && !find_option(server, REWRITE_HOST_FILE, NULL))
+		editing_add_option(editing, REWRITE_HOST_FILE, rewrite->host_file);
 	for (const char *const *pattern = rewrite->approve; pattern && *pattern; pattern++) {
 		if (!find_option(server, "--approve", *pattern))
 			editing_add_option(editing, "--approve", *pattern);
@@ -223,6 +225,8 @@ static bool update(struct editing *editing, const struct server *server)
 	editing_set_string(editing, server->command, editing->rewrite->program);
 	editing_set_string(editing, find_option(server, "--config", NULL),
 			   editing->rewrite->config);
+	editing_set_string(editing, find_option(server, REWRITE_HOST_FILE, NULL),
+			   editing->rewrite->host_file);
 	if (changes_hosts(editing->rewrite, server))
 		remove_hosts(editing, server);
 	add_missing_options(editing, server);

@@ -15,6 +15,7 @@ struct document;
 #define REWRITE_MARK	  "--installed"
 #define CONVERSION_MARK	  "--converted"
 #define REWRITE_PROJECT	  "--project"
+#define REWRITE_HOST_FILE "--host-file"
 /* The user's declaration that a URL may be an argument. No client sends a fragment. */
 #define REWRITE_NO_SECRET "#no-secret"
 
@@ -54,6 +55,7 @@ struct rewrite {
 	/* The strings are UTF-8. */
 	const char *program;	    /* the path of counterfoil; NULL: unwrap */
 	const char *config;	    /* --config for every entry; or NULL */
+	const char *host_file;	    /* the path of this file; or NULL */
 	const char *const *approve; /* --approve patterns to add, then NULL; or NULL */
 	bool (*is_file)(const char *path);
 	void (*report)(void *owner, const struct rewrite_entry *entry); /* or NULL */

@@ -147,14 +147,20 @@ static uint64_t named_digest(struct str name, uint64_t value)
 }
 
 /* `source` is shown in refusals, as in "variable API_URL". */
-static void add_digest(struct attach_hello *hello, struct attach_source source, bool is_secret,
-		       uint64_t digest)
+static uint64_t add_source(struct attach_hello *hello, struct attach_source source, uint64_t digest)
 {
-	*(is_secret ? &hello->identity.secrets : &hello->identity.destination) += digest;
-	source.is_secret = is_secret;
 	source.digest = digest;
 	if (hello->sources.count < ATTACH_SOURCES_MAX)
 		hello->sources.items[hello->sources.count++] = source;
+	return digest;
+}
+
+static void add_digest(struct attach_hello *hello, struct attach_source source, bool is_secret,
+		       uint64_t digest)
+{
+	source.kind = is_secret ? SOURCE_SECRET : SOURCE_DESTINATION;
+	*(is_secret ? &hello->identity.secrets : &hello->identity.destination) +=
+		add_source(hello, source, digest);
 }
 
 /* A host gives each start its own SESSION_ID, and an access key's ID comes with a secret. */
@@ -293,6 +299,42 @@ void mcp_scope_identify(char *const *command, struct attach_hello *hello)
 	for (; *command; command++)
 		hasher_add_part(&hasher, str_from(*command));
 	hello->scope = digest_of(hasher);
+}
+
+void mcp_identity_set_arguments(struct attach_hello *hello, char *const *command)
+{
+	const struct attach_source source = {.kind = SOURCE_ENTRY, .name = "command line"};
+	struct hasher hasher;
+
+	hasher_init(&hasher);
+	for (; *command; command++)
+		hasher_add_part(&hasher, str_from(*command));
+	hello->identity.arguments = add_source(hello, source, (uint64_t)digest_of(hasher));
+}
+
+static bool is_listed(struct str name, struct str names)
+{
+	struct str other;
+
+	while (names.len && str_split(&names, '\0', &other)) {
+		if (str_equal(name, other))
+			return true;
+	}
+	return false;
+}
+
+void mcp_identity_set_variables(struct attach_hello *hello, struct str names)
+{
+	hello->identity.variables = 1;
+	for (char **variable = environ; *variable; variable++) {
+		struct str text = str_from(*variable), name = str_cut(text, str_find(text, '='));
+		struct attach_source source = {.kind = SOURCE_ENTRY};
+
+		if (!is_listed(name, names) || is_session_variable(text))
+			continue;
+		snprintf(source.name, sizeof(source.name), "variable %.*s", STR_ARG(name));
+		hello->identity.variables += add_source(hello, source, (uint64_t)hash_to_int(text));
+	}
 }
 
 int64_t mcp_scope_read(struct str lines)

@@ -30,6 +30,10 @@ void mcp_identity_add_argument(struct attach_hello *hello, struct str previous,
 /* Adds a header of a remote server. One that is no credential counts as a destination. */
 void mcp_identity_add_header(struct attach_hello *hello, struct str name, struct str value);
 
+/* For an installed entry: its whole command, and the variables with these NUL-terminated names. */
+void mcp_identity_set_arguments(struct attach_hello *hello, char *const *command);
+void mcp_identity_set_variables(struct attach_hello *hello, struct str names);
+
 /* The scope among the header lines of a stored request; 0 if an earlier release stored it. */
 int64_t mcp_scope_read(struct str lines);
 

@@ -38,11 +38,15 @@ static void read_local(struct mcp_call *call, struct request_sender *sender)
 	const struct attach_hello *hello = &call->session->hello;
 	const struct attach_server *server = &hello->identity;
 	const struct action *action = call->request->policy.action;
+	bool is_from_host = hello->is_installed && !mcp_enclosing_run(call->session).len && action;
 
 	/* A host starts one entry in every project, but a job's retry may have another checkout. */
-	if (hello->is_installed && !mcp_enclosing_run(call->session).len && action &&
-	    action->unique.is_per_content)
+	if (is_from_host && action->unique.is_per_content) {
 		sender->own_directory = editor_copy(&call->editor, str_from(hello->directory_path));
+	} else if (is_from_host && action->unique.count) {
+		sender->arguments = server->arguments;
+		sender->variables = server->variables;
+	}
 	sender->directory = hello->directory;
 	sender->destination = (int64_t)server->destination;
 	sender->sources = &hello->sources;

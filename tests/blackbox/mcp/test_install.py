@@ -68,8 +68,9 @@ def servers(file):
     return json.loads(file.read_text())['mcpServers']
 
 
-def wrapped(home, entry, name, *options):
-    own = ['mcp', '--name', name, '--config', str(home / 'rules.yaml'), *options, '--installed', '--wrap', '--']
+def wrapped(home, entry, name, *options, file='mcp.json'):
+    own = ['mcp', '--name', name, '--config', str(home / 'rules.yaml'), '--host-file', str(home / file),
+           *options, '--installed', '--wrap', '--']
     return {**entry, 'command': PROGRAM, 'args': [*own, entry['command'], *entry.get('args', [])]}
 
 
@@ -100,7 +101,7 @@ def test_only_stdio_entries_change_in_json(install, home):
     file = write(home / '.claude.json', (SAMPLES / 'claude.json').read_text())
     expected = json.loads(file.read_text())
     for table, name in ((expected['mcpServers'], 'files'), (expected['projects']['/srv/shop']['mcpServers'], 'db')):
-        table[name] = wrapped(home, table[name], name)
+        table[name] = wrapped(home, table[name], name, file=file.name)
     assert 'db in /srv/shop: wrapped' in install(file).stdout
     assert json.dumps(json.loads(file.read_text())) == json.dumps(expected)
 
@@ -109,7 +110,7 @@ def test_only_stdio_entries_change_in_json(install, home):
 def test_only_stdio_entries_change_in_toml(install, home, sample):
     file = write(home / 'config.toml', (SAMPLES / sample).read_text().replace('"no args"', 'none'))
     expected = tomllib.loads(file.read_text())
-    expected['mcp_servers'] = {name: wrapped(home, entry, name) if 'command' in entry else entry
+    expected['mcp_servers'] = {name: wrapped(home, entry, name, file=file.name) if 'command' in entry else entry
                                for name, entry in expected['mcp_servers'].items()}
     install(file)
     assert tomllib.loads(file.read_text()) == expected
@@ -201,8 +202,9 @@ def test_a_second_run_adds_options_and_follows_the_program(mcp, install, home):
     config = write(home / 'project' / 'gate.yaml', '{version: 2, mcp: {wait: 1s}}')
     ran = mcp('install', '--approve', 'send_*', '--approve', 'pay', '--config', 'gate.yaml', file)
     assert f"--data '{config.parent}/" in ran.stdout and servers(file)['a']['command'] == PROGRAM
-    assert servers(file)['a']['args'][:9] == [
-        'mcp', '--approve', 'pay', '--name', 'a', '--config', str(config), '--approve', 'send_*']
+    assert servers(file)['a']['args'][:11] == [
+        'mcp', '--approve', 'pay', '--name', 'a', '--config', str(config), '--host-file', str(file),
+        '--approve', 'send_*']
     mcp('install', '--config', write(home / 'bad.yaml', '{version: 2, mpc: {}}'), file, status=2)
     mcp('uninstall', file)
     assert servers(file) == {'a': {'command': 'x'}}

@@ -103,7 +103,7 @@ def test_install_refreshes_only_the_entries_that_have_a_file(user):
                     edited=installed('--config', rules, '--only=write by id'), **others)
     said = user.run('mcp', 'install', '--yes').stdout
     entries = json.loads(file.read_text())['mcpServers']
-    assert entries['kept'] == installed('--config', rules, program=entries['kept']['command'])
+    assert entries['kept']['args'] == ['mcp', '--host-file', str(file), *installed('--config', rules)['args'][1:]]
     assert os.access(entries['kept']['command'], os.X_OK) and {name: entries[name] for name in others} == others
     assert '1 of 7 servers protected' in said and '3 without a file: run counterfoil mcp init' in said
     assert 'its file does not load' in said and 'has a removed option' in said

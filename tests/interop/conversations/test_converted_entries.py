@@ -141,6 +141,14 @@ def test_an_approved_call_is_sent_once_after_its_token_was_rejected(shop):
     assert shop.orders() == ['a']
 
 
+def test_the_proxy_of_an_enclosing_run_does_no_harm(shop):
+    shop.start('both').convert()
+    client = shop.connect([shop.host.binary.resolve(), 'run', '--config', 'counterfoil.yaml', '--'])
+    shop.ask('/next', status=429)
+    assert [outcome(client.call('order', item='a')) for _ in range(3)] == ['not_sent', 'created', 'replayed']
+    assert shop.orders() == ['a']
+
+
 def test_an_expired_session_costs_nothing(shop):
     client = shop.start('sessions').convert().connect()
     client.call('order', item='a')

@@ -113,7 +113,20 @@ static struct str call_of(const struct submission *request)
 			       .at);
 }
 
-/* Its user is the server's destination, and its token is a secret in the server's environment. */
+/* Outside any run, so that the rule for installed entries applies to each of its writes. */
+static bool is_installed(const struct submission *request)
+{
+	bool has_run = false;
+
+	for (const struct line *line = world.script->lines; line->level; line++)
+		has_run |= line->option[TASK] != 0;
+	return !has_run && request->action->key == BY_ITEM;
+}
+
+/*
+ * Its user is the server's destination. Its token is a secret in the server's environment, or a
+ * plain variable of an installed entry, which has the same effect.
+ */
 static void wrap_server(struct submission *request, struct socket *host)
 {
 	int environment = 1 + request->user + USER_COUNT * request->token;
@@ -129,6 +142,12 @@ static void wrap_server(struct submission *request, struct socket *host)
 	struct socket *server = socket_pair(shop_serve_pipe, request)->peer;
 	int pipes[ATTACH_PIPES];
 
+	if (is_installed(request)) {
+		count("wrapper: is installed");
+		hello.is_installed = true;
+		hello.identity.variables = hello.identity.secrets;
+		hello.identity.secrets = 1;
+	}
 	host->is_pipe = server->is_pipe = true;
 	for (int i = 0; i < ATTACH_PIPES; i++)
 		pipes[i] = socket_give_to_gateway(i < MCP_FROM_SERVER ? host : server);

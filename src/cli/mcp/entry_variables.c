@@ -1,0 +1,53 @@
+/*
+ * A host merges an entry's variables with its own, so only its file tells them apart. The wrapper
+ * cannot know which host has started it, and takes the names of every entry for its server.
+ */
+#include "cli/mcp/entry_variables.h"
+
+#include "cli/mcp/host_entries.h"
+#include "mcp/install/document.h"
+#include "mcp/install/host_file.h"
+
+struct search {
+	const char *server;
+	struct buf *names;
+	bool is_found;
+};
+
+static void add_names(void *owner, const struct rewrite_entry *entry)
+{
+	const struct document_node *listed = document_member(entry->table, STR("env_vars"));
+	const struct document_node *item =
+		document_first(document_member(entry->table, STR("env")));
+	struct search *search = owner;
+
+	if (!str_equal(entry->server, str_from(search->server)))
+		return;
+	search->is_found |= entry->is_installed;
+	for (; item; item = item->next)
+		buf_printf(search->names, "%.*s%c", STR_ARG(item->name), '\0');
+	for (item = listed ? listed->first : NULL; item; item = item->next) {
+		const struct document_node *name = document_member(item, STR("name"));
+
+		buf_printf(search->names, "%.*s%c", STR_ARG((name ? name : item)->text), '\0');
+	}
+}
+
+static void search_file(void *search, const char *host, const char *path)
+{
+	struct host_file file;
+
+	if (!host_file_read(path, &file))
+		host_entries_visit(path, buf_str(&file.content), add_names, search);
+	host_file_fini(&file);
+}
+
+bool entry_variables_find(const char *host_file, const char *server, struct buf *out)
+{
+	struct search search = {server, out};
+
+	if (host_file)
+		search_file(&search, NULL, host_file);
+	host_files_find(search_file, &search);
+	return search.is_found && !out->is_spoiled;
+}
