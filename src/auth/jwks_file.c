@@ -6,14 +6,13 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/file_io.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
-
-enum { PIECE = 16 * 1024 };
 
 static struct jwks_stamp stamp_of(const struct stat *status)
 {
@@ -26,29 +25,6 @@ static struct jwks_stamp stamp_of(const struct stat *status)
 	};
 }
 
-/* 0, JWKS_REFUSED with why, FAIL_MEMORY. */
-static int read_all(int file, struct buf *text, char *why)
-{
-	for (;;) {
-		char *room = buf_reserve(text, PIECE);
-		ssize_t len;
-
-		if (!room) {
-			snprintf(why, JWKS_WHY_MAX, "it is larger than %d bytes", JWKS_BYTES_MAX);
-			return JWKS_REFUSED;
-		}
-		len = read(file, room, PIECE);
-		if (len == 0)
-			return 0;
-		if (len > 0) {
-			buf_commit(text, (size_t)len);
-		} else if (errno != EINTR) {
-			snprintf(why, JWKS_WHY_MAX, "it cannot be read: %s", strerror(errno));
-			return JWKS_REFUSED;
-		}
-	}
-}
-
 int jwks_read_file(const char *path, struct jwks **out_set, struct jwks_stamp *out_stamp,
 		   char why[JWKS_WHY_MAX])
 {
@@ -58,14 +34,19 @@ int jwks_read_file(const char *path, struct jwks **out_set, struct jwks_stamp *o
 	int r = JWKS_REFUSED;
 
 	*out_stamp = (struct jwks_stamp){0};
-	buf_init(&text, JWKS_BYTES_MAX + PIECE);
+	buf_init(&text, JWKS_BYTES_MAX);
 	if (file < 0 || fstat(file, &status) != 0) {
 		snprintf(why, JWKS_WHY_MAX, "it cannot be read: %s", strerror(errno));
 	} else if (!S_ISREG(status.st_mode)) {
 		snprintf(why, JWKS_WHY_MAX, "it is not a regular file");
 	} else {
 		*out_stamp = stamp_of(&status);
-		r = read_all(file, &text, why);
+		r = file_read_all(file, &text);
+		if (r == FAIL_LIMIT)
+			snprintf(why, JWKS_WHY_MAX, "it is larger than %d bytes", JWKS_BYTES_MAX);
+		else if (r != 0)
+			snprintf(why, JWKS_WHY_MAX, "it cannot be read: %s", strerror(errno));
+		r = r == 0 ? 0 : JWKS_REFUSED;
 	}
 	if (file >= 0)
 		close(file);

@@ -12,6 +12,7 @@ sources += files(
   'err.c',
   'exec.c',
   'fair.c',
+  'file_io.c',
   'file_owner.c',
   'hash.c',
   'lease.c',

@@ -9,6 +9,7 @@
 #include "client/delivery_internal.h"
 
 #include "base/err.h"
+#include "base/file_io.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -186,14 +187,8 @@ static struct str own_file(struct delivery *delivery)
 static int write_file(struct delivery *delivery, const char *path, struct str bytes)
 {
 	int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-	bool is_written = fd >= 0;
+	bool is_written = fd >= 0 && file_write_all(fd, bytes);
 
-	for (size_t at = 0; is_written && at < bytes.len;) {
-		ssize_t n = write(fd, bytes.at + at, bytes.len - at);
-
-		is_written = n > 0 || (n < 0 && errno == EINTR);
-		at += n > 0 ? (size_t)n : 0;
-	}
 	if (is_written)
 		is_written = fsync(fd) == 0 || errno == EINVAL; /* a pipe has nothing to sync */
 	if (!is_written)

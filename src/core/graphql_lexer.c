@@ -3,6 +3,7 @@
  */
 #include "core/graphql_lexer.h"
 
+#include "base/text_file.h"
 #include "core/text.h"
 
 #define BLOCK_QUOTES STR("\"\"\"")
@@ -156,11 +157,8 @@ void graphql_lexer_init(struct graphql_lexer *lexer, struct str document)
 void graphql_lexer_init_with(struct graphql_lexer *lexer, struct str document,
 			     enum graphql_tolerance tolerance)
 {
-	const struct str mark = STR("\xef\xbb\xbf");
-
-	*lexer = (struct graphql_lexer){
-		.tolerance = tolerance,
-		.rest = str_from_index(document, str_starts_with(document, mark) ? mark.len : 0)};
+	*lexer = (struct graphql_lexer){.tolerance = tolerance,
+					.rest = text_file_without_bom(document)};
 	graphql_lexer_next(lexer);
 }
 

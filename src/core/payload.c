@@ -2,12 +2,11 @@
 #include "core/payload.h"
 
 #include "base/err.h"
+#include "base/text_file.h"
 #include "core/graphql_mutation.h"
 #include "core/query.h"
 #include "core/text.h"
 #include "json/scan.h"
-
-#define BOM "\xEF\xBB\xBF"
 
 enum { NAMES_SIZE_MAX = 4096 };
 
@@ -18,8 +17,7 @@ static void add_unparsed(struct payload *payload, struct str text);
 
 void payload_read(struct payload *payload, struct arena *mem)
 {
-	struct str start = json_skip_space(str_from_index(
-		payload->body, str_starts_with(payload->body, STR(BOM)) ? strlen(BOM) : 0));
+	struct str start = json_skip_space(text_file_without_bom(payload->body));
 	struct str target = payload->aws_target, name = {0};
 	bool is_json = str_starts_with(start, STR("{")) || str_starts_with(start, STR("["));
 

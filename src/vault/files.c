@@ -8,6 +8,7 @@
 #include "vault/files.h"
 
 #include "base/err.h"
+#include "base/file_io.h"
 #include "base/file_owner.h"
 #include "base/permissions.h"
 
@@ -73,16 +74,11 @@ static int judge(int fd, const struct stat *facts, const char *shown, const stru
 
 static int read_all(int fd, const char *shown, struct buf *out, const struct reason *why)
 {
-	char piece[1024];
-	ssize_t len;
+	int r = file_read_all(fd, out);
 
-	while ((len = read(fd, piece, sizeof(piece))) > 0)
-		if (buf_append(out, piece, (size_t)len) != 0)
-			break;
-	explicit_bzero(piece, sizeof(piece));
-	if (len < 0)
+	if (r == FAIL_IO)
 		return refuse_errno(why, shown, errno);
-	return len ? reason_put(why, "%s is too long: replace it with the correct file", shown) : 0;
+	return r ? reason_put(why, "%s is too long: replace it with the correct file", shown) : 0;
 }
 
 int files_read(int folder, const char *name, const char *shown, struct buf *out,
@@ -107,21 +103,6 @@ int files_read(int folder, const char *name, const char *shown, struct buf *out,
 	return r;
 }
 
-static int write_all(int fd, struct str bytes)
-{
-	size_t done = 0;
-
-	while (done < bytes.len) {
-		ssize_t wrote = write(fd, bytes.at + done, bytes.len - done);
-
-		if (wrote < 0 && errno != EINTR)
-			return FAIL_IO;
-		if (wrote > 0)
-			done += (size_t)wrote;
-	}
-	return fsync(fd) == 0 ? 0 : FAIL_IO;
-}
-
 /* Under a name that is this process's own: 0 and the file is whole and durable; else errno. */
 static int write_beside(int folder, const char *name, struct str bytes, char other[NAME_SIZE])
 {
@@ -133,7 +114,7 @@ static int write_beside(int folder, const char *name, struct str bytes, char oth
 			     0600);
 	if (fd < 0)
 		return errno;
-	if (write_all(fd, bytes) != 0)
+	if (!file_write_all(fd, bytes) || fsync(fd) != 0)
 		error_number = errno;
 	close(fd);
 	if (error_number)

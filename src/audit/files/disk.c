@@ -2,6 +2,7 @@
 #include "audit/files/disk.h"
 
 #include "base/err.h"
+#include "base/file_io.h"
 #include "base/file_owner.h"
 
 #include <errno.h>
@@ -10,22 +11,6 @@
 #include <unistd.h>
 
 enum { NAME_BESIDE_SIZE = DISK_NAME_SIZE + sizeof(".new") };
-
-static int write_all(int fd, struct str bytes)
-{
-	size_t done = 0;
-
-	while (done < bytes.len) {
-		ssize_t wrote = write(fd, bytes.at + done, bytes.len - done);
-
-		if (wrote < 0 && errno == EINTR)
-			continue;
-		if (wrote < 0)
-			return FAIL_IO;
-		done += (size_t)wrote;
-	}
-	return 0;
-}
 
 static void close_files(struct disk_group *group)
 {
@@ -65,7 +50,7 @@ int disk_group_put(struct disk_group *group, int folder, const char *name, struc
 	if (file->fd < 0)
 		return FAIL_IO;
 	group->count++;
-	r = write_all(file->fd, bytes);
+	r = file_write_all(file->fd, bytes) ? 0 : FAIL_IO;
 	if (r == 0)
 		(void)sync_file_range(file->fd, 0, 0, SYNC_FILE_RANGE_WRITE);
 	else

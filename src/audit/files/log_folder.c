@@ -7,40 +7,13 @@
 #include "audit/files/log_reader.h"
 
 #include "base/err.h"
+#include "base/file_io.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
-
-enum { PIECE = 1 << 16 };
-
-static int read_all(int fd, size_t size, struct buf *out)
-{
-	size_t done = 0;
-
-	if (size > out->max - out->len)
-		return LOG_TOO_LARGE;
-	while (done < size) {
-		size_t want = size - done < PIECE ? size - done : PIECE;
-		char *at = buf_reserve(out, want);
-		ssize_t got;
-
-		if (!at)
-			return fail(FAIL_MEMORY);
-		got = read(fd, at, want);
-		if (got < 0 && errno == EINTR)
-			continue;
-		if (got < 0)
-			return fail_errno(FAIL_IO, errno);
-		if (got == 0)
-			break; /* it has become shorter */
-		buf_commit(out, (size_t)got);
-		done += (size_t)got;
-	}
-	return 0;
-}
 
 static int folder_read(void *state, const char *path, struct buf *out)
 {
@@ -57,10 +30,10 @@ static int folder_read(void *state, const char *path, struct buf *out)
 		r = fail_errno(FAIL_IO, errno);
 	else if (!S_ISREG(stat.st_mode))
 		r = LOG_ABSENT;
-	else
-		r = read_all(fd, (size_t)stat.st_size, out);
+	else if ((r = file_read_all(fd, out)) == FAIL_IO)
+		r = fail_errno(FAIL_IO, errno);
 	close(fd);
-	return r;
+	return r == FAIL_LIMIT ? LOG_TOO_LARGE : r;
 }
 
 static int folder_list(void *state, int (*visit)(void *visitor, struct str name), void *visitor)

@@ -7,6 +7,7 @@
 #include "cli/admin/admin_client.h"
 
 #include "base/curl_exchange.h"
+#include "base/file_io.h"
 #include "base/line_wrap.h"
 #include "base/permissions.h"
 #include "base/shell_word.h"
@@ -117,28 +118,6 @@ static bool is_private(int fd, const char *file)
 	return !problem;
 }
 
-/* All of an open file into `mem`; false when it is too long or cannot be read. */
-static bool read_whole(int fd, struct arena *mem, struct str *out_text)
-{
-	char *bytes = arena_alloc(mem, ADMIN_FILE_MAX + 1);
-	size_t len = 0;
-
-	while (bytes && len <= ADMIN_FILE_MAX) {
-		ssize_t n = read(fd, bytes + len, ADMIN_FILE_MAX + 1 - len);
-
-		if (n < 0 && errno == EINTR)
-			continue;
-		if (n < 0)
-			return false;
-		if (n == 0) {
-			*out_text = str_of(bytes, len);
-			return true;
-		}
-		len += (size_t)n;
-	}
-	return false;
-}
-
 /*
  * A private file. Only one that the user named may be a link, as a mounted Secret is.
  *   EXIT_DONE    *out_text
@@ -148,6 +127,7 @@ static bool read_whole(int fd, struct arena *mem, struct str *out_text)
 static int read_private(const char *file, bool is_named, struct arena *mem, struct str *out_text)
 {
 	int fd = open(file, O_RDONLY | O_CLOEXEC | O_NONBLOCK | (is_named ? 0 : O_NOFOLLOW));
+	struct buf text;
 	bool is_read;
 
 	if (fd < 0 && (errno == ENOENT || errno == ENOTDIR))
@@ -160,7 +140,9 @@ static int read_private(const char *file, bool is_named, struct arena *mem, stru
 		close(fd);
 		return EXIT_NOT_SO;
 	}
-	is_read = read_whole(fd, mem, out_text);
+	buf_init(&text, ADMIN_FILE_MAX);
+	is_read = file_read_all(fd, &text) == 0 && (*out_text = arena_str(mem, buf_str(&text))).at;
+	buf_fini_wiped(&text);
 	if (!is_read)
 		command_message("%s cannot be read, or is longer than %d bytes", file,
 				ADMIN_FILE_MAX);

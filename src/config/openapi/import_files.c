@@ -6,6 +6,7 @@
 #include "config/openapi/import_files.h"
 
 #include "base/err.h"
+#include "base/text_file.h"
 #include "config/openapi/import.h"
 #include "config/settings/table.h"
 #include "core/text.h"
@@ -214,7 +215,6 @@ static int check_size(const struct import_files *files, size_t size, const char 
 int import_files_parse(struct import_files *files, struct str text, const char *name,
 		       struct settings_report *report, const struct node **out_root)
 {
-	const struct str byte_order_mark = STR("\xef\xbb\xbf");
 	struct target *file = find_file(files, name);
 	struct node *root = NULL;
 	int r = check_size(files, text.len, name, report);
@@ -224,9 +224,7 @@ int import_files_parse(struct import_files *files, struct str text, const char *
 	if (!file)
 		return FAIL_MEMORY;
 	files->bytes += text.len;
-	if (str_starts_with(text, byte_order_mark))
-		text = str_from_index(text, byte_order_mark.len);
-	r = read_tree(files, text, name, report, &root);
+	r = read_tree(files, text_file_without_bom(text), name, report, &root);
 	if (r == 0)
 		*out_root = file->node = root;
 	return r;
@@ -244,7 +242,7 @@ static int read_file(struct import_files *files, const char *path, struct settin
 	    check_size(files, (size_t)status.st_size, path, report) != 0)
 		return SETTINGS_WRONG;
 	buf_init(&text, IMPORT_FILE_MAX + 1);
-	r = file_read(path, IMPORT_FILE_MAX, &text, report);
+	r = file_read(path, &text, report);
 	copy = arena_str(&files->mem, buf_str(&text));
 	buf_fini(&text);
 	if (r != 0)

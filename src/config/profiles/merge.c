@@ -108,7 +108,7 @@ static int read_own_file(const struct merge *merge, const struct node *name, str
 		return fail(FAIL_MEMORY);
 	buf_init(&text, SETTINGS_FILE_MAX + 1);
 	if (merge->may_read_files)
-		r = file_read(file.at, SETTINGS_FILE_MAX, &text, merge->report);
+		r = file_read(file.at, &text, merge->report);
 	if (r == 0 && text.len <= SETTINGS_FILE_MAX) {
 		r = yaml_read(buf_str(&text), file.at, merge->mem, merge->report, out_root);
 	} else if (r >= 0) {

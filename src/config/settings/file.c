@@ -11,6 +11,7 @@
 #include "config/settings.h"
 
 #include "base/err.h"
+#include "base/file_io.h"
 #include "config/credential_file.h"
 #include "config/profiles.h"
 #include "config/project.h"
@@ -67,7 +68,7 @@ int settings_load(const char *file, const struct settings_override *overrides,
 	buf_init(&text, SETTINGS_FILE_MAX + 1);
 	arena_init(&tree, TREE_MEMORY_MAX);
 	if (file)
-		r = file_read(file, SETTINGS_FILE_MAX, &text, report);
+		r = file_read(file, &text, report);
 	source.text = file ? buf_str(&text) : built_in_file(overrides);
 	if (r == 0)
 		r = load_tree(&source, &tree, report, out_settings);
@@ -130,41 +131,18 @@ static int report_too_large(struct settings_report *report, const char *file)
 	return SETTINGS_WRONG;
 }
 
-static int read_all(int fd, const char *file, size_t max, struct buf *text,
-		    struct settings_report *report)
-{
-	enum { PIECE = 65536 };
-
-	while (text->len <= max) {
-		size_t room = max + 1 - text->len;
-		size_t wanted = room < PIECE ? room : PIECE;
-		char *at = buf_reserve(text, wanted);
-		ssize_t n;
-
-		if (!at)
-			return fail(FAIL_MEMORY);
-		n = read(fd, at, wanted);
-		if (n == 0)
-			return 0;
-		if (n < 0 && errno == EINTR)
-			continue;
-		if (n < 0)
-			return report_unreadable(report, file, errno);
-		buf_commit(text, (size_t)n);
-	}
-	return 0;
-}
-
-int file_read(const char *file, size_t max, struct buf *text, struct settings_report *report)
+int file_read(const char *file, struct buf *text, struct settings_report *report)
 {
 	int fd = open(file, O_RDONLY | O_CLOEXEC);
 	int r;
 
 	if (fd < 0)
 		return report_unreadable(report, file, errno);
-	r = read_all(fd, file, max, text, report);
+	r = file_read_all(fd, text);
+	if (r == FAIL_IO)
+		r = report_unreadable(report, file, errno);
 	close(fd);
-	return r;
+	return r == FAIL_LIMIT ? 0 : r;
 }
 
 /* The value at a path of keys, made where it is missing. NULL without memory. */
@@ -371,7 +349,7 @@ bool settings_file_has_changed(const struct settings *settings, const char *file
 		return false; /* reading a pipe again could block */
 	settings_report_init(&unused);
 	buf_init(&text, SETTINGS_FILE_MAX + 1);
-	has_changed = file_read(file, SETTINGS_FILE_MAX, &text, &unused) == 0 &&
+	has_changed = file_read(file, &text, &unused) == 0 &&
 		      digest_of(buf_str(&text)) != settings->project.text;
 	buf_fini_wiped(&text);
 	settings_report_fini(&unused);

@@ -297,10 +297,10 @@ struct reading {
 };
 
 /*
- * All of a file, up to one byte more than `max`. 0; SETTINGS_WRONG (it cannot be read:
+ * As much of a file as `text` can hold. 0; SETTINGS_WRONG (it cannot be read:
  * reported); FAIL_MEMORY.
  */
-int file_read(const char *file, size_t max, struct buf *text, struct settings_report *report);
+int file_read(const char *file, struct buf *text, struct settings_report *report);
 
 /*
  * Like settings_parse(), for a file that may be for `serve` or only for runs. It may read profiles,

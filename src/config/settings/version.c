@@ -166,8 +166,7 @@ static struct node *read_with(const char *file, const char *name, struct arena *
 
 	settings_report_init(&unused);
 	buf_init(&text, SETTINGS_FILE_MAX + 1);
-	if (file_read(file, SETTINGS_FILE_MAX, &text, &unused) == 0 &&
-	    str_contains(buf_str(&text), str_from(name)) &&
+	if (file_read(file, &text, &unused) == 0 && str_contains(buf_str(&text), str_from(name)) &&
 	    yaml_read(buf_str(&text), file, mem, &unused, &root) == 0)
 		setting = node_at(root, name);
 	buf_fini(&text);

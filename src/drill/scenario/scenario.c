@@ -33,7 +33,7 @@ int scenario_load(const char *file, const struct scenario_override *override, st
 	int r;
 
 	buf_init(&text, SCENARIO_FILE_MAX + 1);
-	r = file_read(file, SCENARIO_FILE_MAX, &text, report);
+	r = file_read(file, &text, report);
 	if (r == 0 && text.len > SCENARIO_FILE_MAX) {
 		report_add(report, (struct place){.source = file}, "the limit is 256 KiB",
 			   "the file is too large");

@@ -1,7 +1,9 @@
 /* The files of MCP hosts (see host_file.h). They hold secrets, so no copy is left behind. */
 #include "mcp/install/host_file.h"
 
+#include "base/err.h"
 #include "base/exec.h"
+#include "base/file_io.h"
 #include "proxy/process/roots.h"
 
 #include <errno.h>
@@ -19,7 +21,7 @@
 
 #define ACL_ATTRIBUTE "system.posix_acl_access"
 
-enum { READ_SIZE = 64 * 1024, ACL_MAX = 8192, FOUND_MAX = 256 };
+enum { ACL_MAX = 8192, FOUND_MAX = 256 };
 
 static const char *const host_names[] = {
 	[HOST_CLAUDE_CODE] = "Claude Code", [HOST_CLAUDE_DESKTOP] = "Claude Desktop",
@@ -195,21 +197,18 @@ bool host_file_may_be_synced(const char *path)
 
 static const char *read_content(int fd, struct host_file *file)
 {
-	char bytes[READ_SIZE];
-	ssize_t len;
+	int r;
 
 	if (fstat(fd, &file->status) != 0)
 		return strerror(errno);
 	if (!S_ISREG(file->status.st_mode))
 		return "it is not a regular file";
-	while ((len = read(fd, bytes, sizeof(bytes))) > 0) {
-		if (buf_append(&file->content, bytes, (size_t)len) != 0)
-			return file->content.len + (size_t)len > HOST_FILE_MAX
-				       ? "it is larger than 128 MiB"
-				       : "there is not enough memory; free some, or raise the "
-					 "limit (ulimit -v)";
-	}
-	return len < 0 ? strerror(errno) : NULL;
+	r = file_read_all(fd, &file->content);
+	if (r == FAIL_LIMIT)
+		return "it is larger than 128 MiB";
+	if (r == FAIL_MEMORY)
+		return "there is not enough memory; free some, or raise the limit (ulimit -v)";
+	return r != 0 ? strerror(errno) : NULL;
 }
 
 const char *host_file_read(const char *path, struct host_file *out)

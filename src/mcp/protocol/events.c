@@ -1,6 +1,7 @@
 /* Event stream parsing, after section 9.2.6 of the HTML standard (see events.h). */
 #include "mcp/protocol/events.h"
 
+#include "base/text_file.h"
 #include "http/http.h"
 #include "http/sse.h"
 
@@ -29,10 +30,9 @@ static void dispatch(struct mcp_events *events)
 static void read_field(struct mcp_events *events, struct str line)
 {
 	struct str name = str_of(line.at, str_find(line, ':'));
-	struct str value = str_from_index(line, name.len + 1), bom = STR("\xef\xbb\xbf");
+	struct str value = str_from_index(line, name.len + 1);
 
-	if (str_starts_with(name, bom))
-		name = str_from_index(name, bom.len);
+	name = text_file_without_bom(name);
 	if (str_starts_with(value, STR(" ")))
 		value = str_from_index(value, 1);
 	if (str_equal(name, STR("data"))) {

@@ -1,4 +1,4 @@
-foreach subject : ['block', 'buf', 'env', 'err', 'hash', 'line_wrap', 'list', 'log',
+foreach subject : ['block', 'buf', 'env', 'err', 'file_io', 'hash', 'line_wrap', 'list', 'log',
     'malloc_cache', 'memory', 'str', 'terminal']
   test('base-' + subject,
     executable('test_base_' + subject, 'test_' + subject + '.c',
