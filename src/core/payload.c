@@ -273,6 +273,8 @@ int payload_field(const struct payload *payload, struct str pointer, struct aren
 	struct str text = STR("");
 	struct buf values;
 
+	if (payload->relabelled && !payload->is_form) /* a file name lacks its quotes */
+		return payload_field(payload->relabelled, pointer, mem, out_text);
 	/* A JSON-RPC call's own `id` changes with each attempt, or starts at 1 in each process. */
 	if (!value && payload->json && !payload->is_rpc)
 		value = json_at(payload->json, pointer);

@@ -29,6 +29,7 @@ struct payload {
 	bool is_graphql;       /* it goes to a GraphQL endpoint */
 	bool spells_numbers;   /* a whole number's text is its digits, however many */
 	struct str files;      /* of a multipart body, as a form of their digests; or empty */
+	const struct payload *relabelled; /* that body as multipart_links.h has it; or NULL */
 
 	/* Set by payload_read(). */
 	const struct json_value *json;	    /* or NULL; the caller may have parsed it */

@@ -8,7 +8,7 @@
 
 #include "base/err.h"
 #include "core/fingerprint/coding.h"
-#include "core/fingerprint/multipart.h"
+#include "core/fingerprint/multipart_links.h"
 #include "core/path.h"
 #include "core/text.h"
 #include "gate/headers.h"
@@ -88,7 +88,7 @@ bool operations_are_mentioned(struct str body)
 		(str_contains(body, STR("\"method\"")) && str_contains(body, STR("\"params\""))));
 }
 
-static int read_multipart(const struct media_type *type, struct arena *mem, struct payload *payload)
+static int read_parts(const struct media_type *type, struct arena *mem, struct payload *payload)
 {
 	struct buf fields, files;
 	int r;
@@ -108,6 +108,33 @@ static int read_multipart(const struct media_type *type, struct arena *mem, stru
 	return payload->body.at && payload->files.at ? 0 : FAIL_MEMORY;
 }
 
+int operations_read_multipart(struct str content_type, struct arena *mem, struct payload *payload)
+{
+	struct payload *relabelled = NULL;
+	struct fingerprint_error unused;
+	struct buf unused_type, body;
+	struct media_type type;
+	int r;
+
+	if (media_type_read(content_type, "", &type, &unused) != 0 ||
+	    media_type_kind(&type) != BODY_MULTIPART)
+		return 0;
+	buf_init(&unused_type, SIZE_MAX / 4);
+	buf_init(&body, SIZE_MAX / 4);
+	r = multipart_relabel(content_type, payload->body, &unused_type, &body);
+	if (r == 0 && (relabelled = arena_alloc(mem, sizeof(*relabelled)))) {
+		*relabelled = *payload;
+		relabelled->body = buf_str(&body);
+	}
+	if (r == 0)
+		r = relabelled ? read_parts(&type, mem, relabelled) : FAIL_MEMORY;
+	if (r == 0 && relabelled->files.at)
+		payload->relabelled = relabelled;
+	buf_fini(&unused_type);
+	buf_fini(&body);
+	return r < 0 ? r : read_parts(&type, mem, payload);
+}
+
 int operations_read_fields(const struct policy *policy, const struct http_request *head,
 			   struct arena *mem, struct payload *payload)
 {
@@ -122,7 +149,8 @@ int operations_read_fields(const struct policy *policy, const struct http_reques
 		payload->body = body;
 		payload->is_form = false;
 	} else if (kind == BODY_MULTIPART) {
-		return read_multipart(&type, mem, payload);
+		return operations_read_multipart(headers_value(head, STR("Content-Type")), mem,
+						 payload);
 	}
 	return mem->has_hit_ceiling ? FAIL_MEMORY : 0;
 }

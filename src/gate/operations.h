@@ -24,6 +24,9 @@ bool operations_is_graphql(const struct settings_upstream *upstream,
 int operations_read_fields(const struct policy *policy, const struct http_request *head,
 			   struct arena *mem, struct payload *payload);
 
+/* That step alone, after payload_read(). It ignores other media types. 0, FAIL_MEMORY. */
+int operations_read_multipart(struct str content_type, struct arena *mem, struct payload *payload);
+
 /* Like mutations_route(), for the actions that have an `operation`. */
 enum problem operations_route(const struct settings *settings, const struct routed_request *routed,
 			      struct str path, const struct action **action, enum access *access);

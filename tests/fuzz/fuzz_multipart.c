@@ -3,10 +3,10 @@
  *
  * An input is a Content-Type, a line feed and the body. Of a body that is accepted, the same
  * one with a line break more or less at its end is the same, and one that is cut before the
- * end of its closing boundary is refused.
+ * end of its closing boundary is refused. Relabelling keeps it acceptable.
  */
 #include "base/err.h"
-#include "core/fingerprint/multipart.h"
+#include "core/fingerprint/multipart_links.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);
 
@@ -49,6 +49,28 @@ static void check_its_end(struct str body, const struct media_type *media_type,
 	buf_fini(&longer);
 }
 
+static void check_relabelling(struct str content_type, struct str body, bool is_accepted)
+{
+	struct buf type, relabelled, canonical;
+	struct fingerprint_error error;
+	struct media_type media_type;
+	int r;
+
+	buf_init(&type, OUT_MAX);
+	buf_init(&relabelled, OUT_MAX);
+	buf_init(&canonical, OUT_MAX);
+	r = multipart_relabel(content_type, body, &type, &relabelled);
+	require(r == 0 || r == MULTIPART_UNCHANGED);
+	if (r == 0) {
+		require(media_type_read(buf_str(&type), "", &media_type, &error) == 0);
+		require(canonical_of(buf_str(&relabelled), &media_type, &canonical) ||
+			!is_accepted);
+	}
+	buf_fini(&type);
+	buf_fini(&relabelled);
+	buf_fini(&canonical);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 {
 	struct str input = str_of((const char *)bytes, size), body;
@@ -56,14 +78,17 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 	struct fingerprint_error error;
 	struct media_type media_type;
 	struct buf out;
+	bool is_accepted;
 
 	if (size > INPUT_MAX ||
 	    media_type_read(str_of(input.at, line), "The Content-Type", &media_type, &error) != 0)
 		return 0;
 	body = str_from_index(input, line + 1);
 	buf_init(&out, OUT_MAX);
-	if (canonical_of(body, &media_type, &out))
+	is_accepted = canonical_of(body, &media_type, &out);
+	if (is_accepted)
 		check_its_end(body, &media_type, buf_str(&out));
+	check_relabelling(str_of(input.at, line), body, is_accepted);
 	buf_fini(&out);
 	return 0;
 }

@@ -168,30 +168,28 @@ static int64_t read_key(struct init_write *write, const struct traced_request *r
 			struct arena *mem)
 {
 	struct hasher hasher = hasher_of(request->path);
-	struct payload payload = request->payload;
+	struct payload payload;
 
 	if (write->rule.named.unique.is_per_content)
 		return request->content | 1;
-	payload_read(&payload, mem);
+	payload = shape_payload(request, mem);
 	for (size_t i = 0; i < write->rule.named.unique.count; i++) {
 		struct rule_part *part = &write->rule.named.unique.by[i];
 		struct str value;
 
 		if (part->pointer.len && payload_field(&payload, part->pointer, mem, &value) == 0) {
 			hasher_add_part(&hasher, value);
-		} else if (str_starts_with_nocase(part->name, STR("header:")) ||
-			   init_has_multipart_field(write->request, part->name, mem)) {
+		} else if (str_starts_with_nocase(part->name, STR("header:"))) {
 			hasher_add_part(&hasher, arena_printf(mem, "%p", (const void *)request));
 		} else if (str_contains(write->route,
 					arena_printf(mem, "{%.*s}", STR_ARG(part->name)))) {
 			part->pointer = STR("");
 		} else {
-			command_message(
-				"a request to %s has no field `%.*s`; choose from: %s",
-				write->route.at, STR_ARG(part->name),
-				write->fields.len
-					? write->fields.at
-					: "none; `by` reads JSON, a URL-encoded form or the URL");
+			command_message("a request to %s has no field `%.*s`; choose from: %s",
+					write->route.at, STR_ARG(part->name),
+					write->fields.len
+						? write->fields.at
+						: "none; `by` reads JSON, a form or the URL");
 			return 0;
 		}
 	}

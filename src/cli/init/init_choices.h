@@ -30,8 +30,5 @@ bool init_choices_complete(struct init_choices *choices);
 
 /* init_fields.c: warns of a --may-differ that no request had, and of a key without its target. */
 void init_fields_check(const struct init_choices *choices, const struct init_write *write);
-/* The gateway also reads the parts of a multipart body, which a trace does not list. */
-bool init_has_multipart_field(const struct traced_request *request, struct str name,
-			      struct arena *mem);
 
 #endif

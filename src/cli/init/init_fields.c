@@ -7,6 +7,7 @@
 #include "core/nearest.h"
 #include "core/rules/declared/fields.h"
 #include "core/rules/inquiry.h"
+#include "drill/command/shape.h"
 #include "http/http.h"
 
 /* The search for one name of --may-differ. */
@@ -52,16 +53,16 @@ static void visit_request(const struct traced_request *request, struct str point
 			  struct wanted *wanted)
 {
 	const struct action action = {.may_differ = {&pointer, pointer.len > 0}};
-	struct payload payload = request->payload;
+	struct payload payload;
 	const struct field_source source = {&action, &payload, .memory_max = TRACE_PARSE_MEMORY};
 	struct str headers = request->headers, prefix = wanted->word;
 	struct http_field header;
 	struct arena mem;
 
 	arena_init(&mem, TRACE_PARSE_MEMORY);
-	payload_read(&payload, &mem);
+	payload = shape_payload(request, &mem);
 	wanted->is_sent |= fields_visit(&source, visit_field, wanted) != 0 ||
-			   payload.body.len != request->body_len;
+			   request->payload.body.len != request->body_len;
 	arena_fini(&mem);
 	prefix.len = str_find(prefix, '*');
 	while (http_next_line(&headers, &header)) {
@@ -88,7 +89,6 @@ static bool is_sent(const struct init_choices *choices, const struct init_write 
 
 		if (!is_header && choices->write_of[i] != write)
 			continue;
-		wanted.is_sent = init_has_multipart_field(request, name, choices->mem);
 		visit_request(request, pointer, &wanted);
 	}
 	if (wanted.is_sent)
@@ -140,11 +140,11 @@ static void check_target(const struct init_write *write, struct arena *mem)
 {
 	const struct rule_unique *key = &write->rule.named.unique;
 	struct str names = profile_target_fields(write->request->profile), name, value;
-	struct payload payload = write->request->payload;
+	struct payload payload;
 
 	if (!names.len || !rule_has_unique(key) || key->is_per_content)
 		return;
-	payload_read(&payload, mem);
+	payload = shape_payload(write->request, mem);
 	while (str_split(&names, ' ', &name)) {
 		if (payload_field(&payload, payload_pointer(name, mem), mem, &value) != 0)
 			continue;
@@ -162,11 +162,4 @@ void init_fields_check(const struct init_choices *choices, const struct init_wri
 {
 	check_may_differ(choices, write);
 	check_target(write, choices->mem);
-}
-
-bool init_has_multipart_field(const struct traced_request *request, struct str name,
-			      struct arena *mem)
-{
-	return str_contains(request->payload.body,
-			    arena_printf(mem, "form-data; name=\"%.*s\"", STR_ARG(name)));
 }

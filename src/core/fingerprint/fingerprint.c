@@ -14,7 +14,7 @@
 #include "core/fingerprint/form.h"
 #include "core/fingerprint/form_tree.h"
 #include "core/fingerprint/media_type.h"
-#include "core/fingerprint/multipart.h"
+#include "core/fingerprint/multipart_links.h"
 #include "core/graphql_mutation.h"
 #include "core/query.h"
 #include "core/text.h"
@@ -42,6 +42,7 @@ struct making {
 
 static int add_target(struct making *making);
 static int add_content(struct making *making);
+static int relabel(struct fingerprint_request request, struct arena *mem, struct hash *fingerprint);
 
 int fingerprint_of(const struct fingerprint_request *request, struct arena *mem,
 		   struct hash *out_fingerprint, struct fingerprint_command *out_command,
@@ -76,7 +77,30 @@ int fingerprint_of(const struct fingerprint_request *request, struct arena *mem,
 		*request->out_unscoped = *out_fingerprint;
 	buf_fini(&making.decoded);
 	buf_fini(&making.canonical);
-	return r;
+	return r == 0 && request->relabels ? relabel(*request, mem, out_fingerprint) : r;
+}
+
+/* Replaces the fingerprint if the body has linked parts, and then has a canonical form. */
+static int relabel(struct fingerprint_request request, struct arena *mem, struct hash *fingerprint)
+{
+	struct buf type, body;
+	int r = MULTIPART_UNCHANGED;
+
+	buf_init(&type, SIZE_MAX / 4);
+	buf_init(&body, SIZE_MAX / 4);
+	if (!request.content_encoding.len)
+		r = multipart_relabel(request.content_type, request.body, &type, &body);
+	request.content_type = buf_str(&type);
+	request.body = buf_str(&body);
+	request.max_body = body.len;
+	request.out_unscoped = NULL;
+	request.out_is_opaque = NULL;
+	request.relabels = false;
+	if (r == 0)
+		r = fingerprint_digest(&request, mem->ceiling, fingerprint);
+	buf_fini(&type);
+	buf_fini(&body);
+	return r < 0 ? r : 0;
 }
 
 int fingerprint_digest(const struct fingerprint_request *request, size_t memory_max,

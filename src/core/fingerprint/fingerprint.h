@@ -50,6 +50,7 @@ struct fingerprint_request {
 	struct hash *out_unscoped;   /* receives a second fingerprint; or NULL */
 	struct str unscoped_account; /* the account of that one */
 	bool *out_is_opaque;	     /* NULL: an opaque body is refused, even without an action */
+	bool relabels;		     /* as multipart_links.h says, except for `out_unscoped` */
 };
 
 /* What understanding the body brought to light. */

@@ -8,4 +8,5 @@ sources += files(
   'intent.c',
   'media_type.c',
   'multipart.c',
+  'multipart_links.c',
   'parameters.c')

@@ -461,3 +461,63 @@ int multipart_as_forms(struct str body, const struct media_type *media_type, str
 	}
 	return r == 0 ? close_body(&reader) : r;
 }
+
+struct str multipart_content_id(struct str value)
+{
+	return value.len > 2 && value.at[0] == '<' && value.at[value.len - 1] == '>'
+		       ? str_of(value.at + 1, value.len - 2)
+		       : value;
+}
+
+/* Some clients end the Content-Disposition with an unquoted file name, even if it has spaces. */
+static int describe_part(const struct reader *reader, const struct part *part,
+			 struct multipart_part *out)
+{
+	const struct part_header *header = find_header(part, STR("content-disposition"));
+	const struct part_header *id = find_header(part, STR("content-id"));
+	struct str value = header ? header->value : STR("");
+	struct str text = str_from_index(value, str_find(value, ';'));
+	struct str bare = str_after(text, STR("filename="));
+	struct parameters parameters;
+	int r = parameters_read(text, "", &parameters, reader->error);
+
+	*out = (struct multipart_part){.id = id ? multipart_content_id(id->value) : STR(""),
+				       .content = part->content};
+	if (r != 0 && bare.len && str_find(bare, '"') == bare.len &&
+	    str_find(bare, ';') == bare.len && str_find(bare, '\\') == bare.len) {
+		out->bare_file_name = bare;
+		r = parameters_read(str_cut(text, str_index(text, STR("filename="))), "",
+				    &parameters, reader->error);
+	}
+	if (r != 0)
+		return r;
+	out->name = parameters_value(&parameters, STR("name"));
+	out->is_file = out->bare_file_name.len ||
+		       parameters_value(&parameters, STR("filename")).at ||
+		       parameters_value(&parameters, STR("filename*")).at;
+	out->is_field = reader->is_form && !out->is_file;
+	return 0;
+}
+
+int multipart_visit(struct str body, const struct media_type *media_type,
+		    void (*visit)(void *context, const struct multipart_part *part), void *context)
+{
+	char room[2 + MULTIPART_BOUNDARY_MAX];
+	struct fingerprint_error unused;
+	struct reader reader = {.rest = body, .error = &unused};
+	struct multipart_part described;
+	struct part part;
+	int r = read_boundary(media_type, room, &reader.boundary, &unused);
+
+	reader.is_form = str_equal_nocase(media_type->subtype, STR("form-data"));
+	if (r == 0)
+		r = open_body(&reader);
+	while (r == 0 && !str_starts_with(reader.rest, STR("--"))) {
+		r = read_part(&reader, &part);
+		if (r == 0)
+			r = describe_part(&reader, &part, &described);
+		if (r == 0)
+			visit(context, &described);
+	}
+	return r == 0 ? close_body(&reader) : r;
+}

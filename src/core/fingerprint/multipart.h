@@ -41,4 +41,20 @@ int multipart_canonical_without(struct str body, const struct media_type *media_
 int multipart_as_forms(struct str body, const struct media_type *media_type, struct buf *fields,
 		       struct buf *files);
 
+/* Everything points into the body. */
+struct multipart_part {
+	struct str name, id;	   /* its field name and Content-ID; either may be empty */
+	struct str bare_file_name; /* one that lacks the quotes that it needs; or empty */
+	struct str content;
+	bool is_file;  /* it has a file name */
+	bool is_field; /* it is in a form, and has none */
+};
+
+/* Visits the parts in order. 0; FINGERPRINT_REFUSED, possibly after some of them. */
+int multipart_visit(struct str body, const struct media_type *media_type,
+		    void (*visit)(void *context, const struct multipart_part *part), void *context);
+
+/* Without its angle brackets. */
+struct str multipart_content_id(struct str value);
+
 #endif

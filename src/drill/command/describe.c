@@ -277,6 +277,7 @@ void describe_body(struct trace *trace, const struct tapped_call *tapped, struct
 	}
 	request->key = key.len ? hash_to_int(key) : 0;
 	request->body_len = body.len;
+	request->content_type = trace_copy(trace, header(tapped, "Content-Type"));
 	if (trace->lists_reads && trace->text_len < TRACE_TEXT_SIZE / 2)
 		request->headers = trace_copy(trace, tapped->headers);
 	if (trace->text_len + body.len < TRACE_TEXT_SIZE / 2)

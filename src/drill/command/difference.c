@@ -9,6 +9,7 @@
 #include "base/terminal.h"
 #include "core/rules/declared/field_digests.h"
 #include "core/text.h"
+#include "drill/command/shape.h"
 #include "drill/command/snippet.h"
 
 enum { PAIRS_MAX = 2000, TEXT_MAX = 64 * 1024 };
@@ -27,7 +28,8 @@ static size_t compare(const struct traced_request *one, const struct traced_requ
 		      struct arena *mem, struct differences *out)
 {
 	static const struct action no_action;
-	struct payload payloads[] = {one->payload, other->payload};
+	struct traced_request sent[] = {*one, *other};
+	struct payload payloads[2];
 	const struct field_source sources[] = {
 		{&no_action, &payloads[0], .memory_max = TRACE_PARSE_MEMORY},
 		{&no_action, &payloads[1], .memory_max = TRACE_PARSE_MEMORY}};
@@ -35,11 +37,11 @@ static size_t compare(const struct traced_request *one, const struct traced_requ
 	if (one->body_len != one->payload.body.len || other->body_len != other->payload.body.len)
 		return SIZE_MAX;
 	if (one->client_body.len && other->client_body.len) {
-		payloads[0].body = one->client_body;
-		payloads[1].body = other->client_body;
+		sent[0].payload.body = one->client_body;
+		sent[1].payload.body = other->client_body;
 	}
-	payload_read(&payloads[0], mem);
-	payload_read(&payloads[1], mem);
+	payloads[0] = shape_payload(&sent[0], mem);
+	payloads[1] = shape_payload(&sent[1], mem);
 	if (field_differences(&sources[0], &sources[1], mem, out) != 0)
 		return SIZE_MAX;
 	return out->count + !str_equal(one->path, other->path);

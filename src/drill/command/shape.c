@@ -5,6 +5,7 @@
 #include "core/path_mask.h"
 #include "core/query.h"
 #include "core/text.h"
+#include "gate/operations.h"
 
 enum { TEXT_MAX = 64 * 1024, LONG_NUMBER = 4, FIELD_DEPTH_MAX = 3, FIELD_NAME_MAX = 64 };
 
@@ -121,12 +122,12 @@ static bool has_field(const struct traced_request *const *requests, size_t count
 	bool has = false;
 
 	for (size_t i = 0; i < count && !has; i++) {
-		struct payload payload = requests[i]->payload;
+		struct payload payload;
 		struct arena mem;
 		struct str unused;
 
 		arena_init(&mem, TRACE_PARSE_MEMORY);
-		payload_read(&payload, &mem);
+		payload = shape_payload(requests[i], &mem);
 		has = json_member(payload.json, name) ||
 		      payload_field(&payload, payload_pointer(name, &mem), &mem, &unused) == 0;
 		arena_fini(&mem);
@@ -204,17 +205,28 @@ static void add_pairs(struct str form, struct arena *mem, struct buf *out)
 	}
 }
 
-struct str shape_fields(const struct traced_request *request, struct arena *mem)
+struct payload shape_payload(const struct traced_request *request, struct arena *mem)
 {
 	struct payload payload = request->payload;
+
+	payload_read(&payload, mem);
+	(void)operations_read_multipart(request->content_type, mem, &payload);
+	return payload;
+}
+
+struct str shape_fields(const struct traced_request *request, struct arena *mem)
+{
+	struct traced_request own = *request;
+	struct payload payload;
 	struct arena scratch;
 	struct buf out;
 
 	arena_init(&scratch, TRACE_PARSE_MEMORY);
 	buf_init(&out, TEXT_MAX);
 	if (request->client_body.len)
-		payload.body = request->client_body;
-	payload_read(&payload, &scratch);
+		own.payload.body = request->client_body;
+	payload = shape_payload(&own, &scratch);
+	payload = payload.relabelled ? *payload.relabelled : payload;
 	add_members(payload.arguments ? payload.arguments : payload.json, STR(""), &scratch, &out);
 	if (payload.json && payload.json->type == JSON_ARRAY)
 		add_members(json_at(payload.json, STR(FIRST_ITEM)), STR(FIRST_ITEM), &scratch,

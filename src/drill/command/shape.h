@@ -36,4 +36,7 @@ struct str shape_declared(struct str route, const struct traced_request *const *
 /* Those that could identify the request, as `by` takes them: "amount, /order/id". */
 struct str shape_fields(const struct traced_request *request, struct arena *mem);
 
+/* Its payload as the gateway reads it, so a multipart body has fields. */
+struct payload shape_payload(const struct traced_request *request, struct arena *mem);
+
 #endif

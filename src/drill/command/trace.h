@@ -68,6 +68,7 @@ struct traced_request {
 	struct choices choices;
 	struct str client_body; /* if the gateway adds a marker or a key to it; or empty */
 	struct payload payload; /* only the caller's fields; a tool's body is its arguments */
+	struct str content_type;
 	size_t body_len;
 	int64_t content, key; /* digests of it and of its declared downstream key; or 0 */
 	enum traced_marker marker;

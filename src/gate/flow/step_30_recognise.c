@@ -152,6 +152,7 @@ static int describe(struct request *request, struct fingerprint_request *out_fac
 		.out_is_opaque = may_be_opaque(request) ? &request->is_body_opaque : NULL,
 	};
 
+	facts.relabels = str_starts_with_nocase(facts.content_type, STR("multipart/"));
 	facts.headers = selected_headers(request, &facts.header_count);
 	if (!facts.account.at || !facts.method.at ||
 	    (action && action->header_count && !facts.headers))
@@ -168,6 +169,7 @@ int request_unscoped_fingerprint(struct request *request, struct str query, stru
 	if (r != 0)
 		return r;
 	facts.account = STR(ACCOUNT_ANONYMOUS);
+	facts.relabels = false;
 	facts.query = query;
 	facts.has_query = query.len > 0;
 	return fingerprint_digest(&facts, request->mem->ceiling, out);
@@ -204,10 +206,24 @@ static bool may_have_path_of(const struct request *request, const struct store_o
 	       str_equal(str_from_index(write->path, base.len), path);
 }
 
+/* Release 0.10.0 and earlier ones counted the labels of linked parts. */
+static bool has_fingerprint(struct fingerprint_request facts, size_t memory_max,
+			    const struct hash *stored)
+{
+	struct hash fingerprint;
+
+	if (fingerprint_digest(&facts, memory_max, &fingerprint) == 0 &&
+	    hash_equal(&fingerprint, stored))
+		return true;
+	if (!facts.relabels)
+		return false;
+	facts.relabels = false;
+	return has_fingerprint(facts, memory_max, stored);
+}
+
 bool recognise_has_content_of(struct request *request, const struct store_operation *operation)
 {
 	struct fingerprint_request facts;
-	struct hash fingerprint;
 
 	if (hash_equal(&request->fingerprint, &operation->fingerprint))
 		return true;
@@ -223,8 +239,7 @@ bool recognise_has_content_of(struct request *request, const struct store_operat
 	if (!operation->action.len)
 		facts.method =
 			undeclared_subject(request, upstream_plain_name(operation->upstream));
-	return fingerprint_digest(&facts, request->mem->ceiling, &fingerprint) == 0 &&
-	       hash_equal(&fingerprint, &operation->fingerprint);
+	return has_fingerprint(facts, request->mem->ceiling, &operation->fingerprint);
 }
 
 bool recognise_adopt_fingerprint(struct request *request)

@@ -52,9 +52,12 @@ static const char *write_body(struct sent *request)
 				FIELDS(request->part));
 	if (format != FORMAT_MULTIPART)
 		return format == FORMAT_FORM ? "application/x-www-form-urlencoded" : "text/plain";
-	request->body = text_of("--cut\r\nContent-Disposition: form-data; name=\"file\"\r\n\r\n"
-				"%s\r\n--cut--\r\n",
-				request->body.at);
+	/* Each request gives its file a new name, which only links it to the field. */
+	request->body =
+		text_of("--cut\r\nContent-Disposition: form-data; name=\"file\"\r\n\r\n"
+			"attach://n%d\r\n--cut\r\nContent-Disposition: form-data; name=\"n%d\"; "
+			"filename=\"order\"\r\n\r\n%s\r\n--cut--\r\n",
+			request->number, request->number, request->body.at);
 	return "multipart/form-data; boundary=cut";
 }
 

@@ -43,6 +43,7 @@ struct contract_action {
 	bool has_lookup;
 	bool rewrites_items;   /* above PLAIN_ITEM_MAX, which `probe.values` leaves out */
 	bool has_broad_search; /* which also returns the other items */
+	bool has_upload;       /* its HTTP requests have a file with a generated name */
 	bool has_scan;	       /* of a list that the upstream may cut without a sign */
 	bool is_native;	       /* a write that waits is acknowledged with 202 */
 	bool forwards_key;     /* `downstream_key.from: client` */

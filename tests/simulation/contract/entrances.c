@@ -208,12 +208,33 @@ static const char *caller_headers(const struct submission *request)
 	return text.at;
 }
 
+#define PART(name) "--cut\r\nContent-Disposition: form-data; name=\"" name "\""
+
+/* The file has all but the memo, and a name that only links it to the field `scan`. */
+static struct str upload_of(const struct submission *request)
+{
+	struct submission rest = *request;
+
+	rest.content[IN_MEMO] = 0;
+	return text_of(
+		PART("memo") "\r\n\r\nwording-%d\r\n" PART("scan") "\r\n\r\nattach://n%d\r\n" PART(
+			"n%d") "; filename=scan\r\n\r\n%s\r\n--cut--\r\n",
+		request->content[IN_MEMO], request->number, request->number,
+		submission_json(&rest).at);
+}
+
 static struct str post_of(const struct submission *request)
 {
 	const char *name = request->action->route.name;
 	const int *content = request->content;
 	struct str body = contract.has_tools ? call_of(request) : submission_json(request), head;
+	const char *type = "application/json";
 
+	if (request->action->has_upload && !contract.has_tools && !caps_need_amount()) {
+		count("request: is an upload");
+		body = upload_of(request);
+		type = "multipart/form-data; boundary=cut";
+	}
 	if (contract.has_tools)
 		head = text_of("%s HTTP/1.1\r\nMCP-Protocol-Version: 2026-07-28\r\n"
 			       "Mcp-Method: tools/call\r\nMcp-Name: %s\r\n"
@@ -230,8 +251,8 @@ static struct str post_of(const struct submission *request)
 			request->number, content[IN_TENANT],
 			optional("X-Worker: ", content[IN_WORKER], "\r\n"),
 			optional("Idempotency-Key: client-key-number-", request->key, "\r\n"));
-	return text_of("POST /%s%sContent-Type: application/json\r\nContent-Length: %zu\r\n\r\n%s",
-		       head.at, caller_headers(request), body.len, body.at);
+	return text_of("POST /%s%sContent-Type: %s\r\nContent-Length: %zu\r\n\r\n%s", head.at,
+		       caller_headers(request), type, body.len, body.at);
 }
 
 static struct str query_of(const struct submission *request, struct str operation)

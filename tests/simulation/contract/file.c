@@ -75,7 +75,7 @@ static const struct contract_action actions[] = {
 	{{"content_searched", .has_probe = true}, BY_CONTENT},
 	{{"content_marked", .has_probe = true, .has_marker = true}, BY_CONTENT, .has_scan = true},
 	{{"content_deduplicated", .deduplicates = true}, BY_CONTENT},
-	{{"timed"}, BY_CONTENT, .for_ms = 1000},
+	{{"timed"}, BY_CONTENT, .for_ms = 1000, .has_upload = true},
 	{{"timed_approved"}, BY_CONTENT, .for_ms = 1000, .has_approval = true},
 	{{"timed_locked"}, BY_CONTENT, .for_ms = 1000, .lock = LOCK_REFUSES, .spends_budget = true},
 	{{"timed_marked", .has_probe = true, .has_marker = true},
@@ -364,7 +364,7 @@ static const char *declaration_of(const struct contract_action *action, int flag
 		    action->forwards_key ? ", from: client" : "");
 	if (action->route.has_marker)
 		ADD(text, "marker: {at: /text, append: ' {marker}'}");
-	if (is_rule_action(action) || caps_need_amount()) {
+	if ((is_rule_action(action) && !action->has_upload) || caps_need_amount()) {
 		text = with_rules(text, action, shop, result);
 	} else if (action->route.has_probe && !action->route.has_marker) {
 		ADD(text, "fields: {item: {type: integer}}");

@@ -42,7 +42,7 @@ static uint64_t digest_types(const struct field_source *source, const struct act
 
 static struct totals totals_of(const struct field_source *source)
 {
-	const struct payload *payload = source->payload;
+	const struct payload *payload = fields_payload(source);
 	const struct str parts[] = {source->path, payload->query, payload->body, payload->files};
 	struct totals totals = {
 		.types = digest_types(source, source->action->fields, source->action->field_count)};
@@ -256,8 +256,8 @@ static void read_stored(struct str rest, struct comparing *it)
 	}
 }
 
-int field_digests_compare(struct str stored, const struct field_source *source, bool is_same_key,
-			  struct arena *mem, struct field_comparison *out)
+static int compare(struct str stored, const struct field_source *source, bool is_same_key,
+		   struct arena *mem, struct field_comparison *out)
 {
 	struct comparing it = {
 		.own = totals_of(source), .is_same_key = is_same_key, .mem = mem, .result = out};
@@ -278,6 +278,30 @@ int field_digests_compare(struct str stored, const struct field_source *source, 
 		differences_add(it.stored.compared_rest == it.own.compared_rest ? &out->tolerated
 										: &out->changed,
 				STR(""));
+	return r;
+}
+
+/* One that is not tolerated outweighs all that are. */
+static uint64_t count_differences(const struct field_comparison *result)
+{
+	return ((uint64_t)(result->changed.count + result->one_sided.count) << 32) +
+	       result->tolerated.count;
+}
+
+/* Release 0.10.0 stored the labels of linked parts, and so does a file that names them. */
+int field_digests_compare(struct str stored, const struct field_source *source, bool is_same_key,
+			  struct arena *mem, struct field_comparison *out)
+{
+	struct field_source other = *source;
+	struct field_comparison second;
+	int r = compare(stored, source, is_same_key, mem, out);
+
+	if (r != 0 || !source->payload->relabelled)
+		return r;
+	other.has_other_labels = true;
+	r = compare(stored, &other, is_same_key, mem, &second);
+	if (r == 0 && count_differences(&second) < count_differences(out))
+		*out = second;
 	return r;
 }
 

@@ -35,15 +35,31 @@ static void walk_path(struct walk *walk);
 static void walk_parameters(struct walk *walk, enum field_place place, struct str text);
 static void walk_body(struct walk *walk);
 
+const struct payload *fields_payload(const struct field_source *source)
+{
+	const struct payload *payload = source->payload, *relabelled = payload->relabelled;
+	bool is_named = false;
+
+	for (size_t i = 0; relabelled && i < source->action->may_differ.count; i++) {
+		struct str name = str_from_index(source->action->may_differ.pointers[i], 1), unused;
+
+		is_named |= query_find(payload->files, name, &unused) &&
+			    !query_find(relabelled->files, name, &unused);
+	}
+	return relabelled && is_named == source->has_other_labels ? relabelled : payload;
+}
+
 int fields_visit(const struct field_source *source, field_visitor visit, void *context)
 {
-	struct walk walk = {.source = source, .visit = visit, .context = context};
+	struct field_source own = *source;
+	struct walk walk = {.source = &own, .visit = visit, .context = context};
 
+	own.payload = fields_payload(source);
 	arena_init(&walk.mem, source->memory_max);
 	buf_init(&walk.text, source->memory_max);
 	walk_path(&walk);
 	walk_parameters(&walk, FIELD_IN_QUERY, source->payload->query);
-	walk_parameters(&walk, FIELD_IN_FILES, source->payload->files);
+	walk_parameters(&walk, FIELD_IN_FILES, own.payload->files);
 	walk_body(&walk);
 	buf_fini(&walk.text);
 	arena_fini(&walk.mem);

@@ -43,7 +43,11 @@ struct field_source {
 	const char *token_fields; /* names of further idempotency keys, separated by spaces */
 	uint8_t key[FIELD_KEY_SIZE];
 	size_t memory_max;
+	bool has_other_labels; /* inverts the choice of fields_payload() */
 };
+
+/* The payload's relabelled form, unless it has none or may_differ names a part that it renames. */
+const struct payload *fields_payload(const struct field_source *source);
 
 typedef void (*field_visitor)(void *context, const struct request_field *field);
 

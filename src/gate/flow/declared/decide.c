@@ -185,6 +185,11 @@ static int compare_declared(struct request *request, struct declared_match *matc
 				  &match->fields);
 	match->sender = sender_compare(&rules, stored.sender,
 				       header_digests_split(request->headers.digests).sender);
+	/* Its `start` may name a linked part. The fingerprint has the rest of that header. */
+	if (own->payload.relabelled && match->sender.headers.count == 1 &&
+	    str_equal_nocase(match->sender.headers.names[0], STR("Content-Type")) &&
+	    hash_equal(&request->fingerprint, &write->fingerprint))
+		match->sender.headers.count = 0;
 	if (is_other_account(request, write))
 		match->sender.relation = own->signer.len && match->sender.relation == SENDER_SAME
 						 ? SENDER_OTHER_SIGNATURE

@@ -123,20 +123,20 @@ static int look_under_name(struct request *request, struct declared_write *write
 }
 
 /* The request's content as it was under another may_differ, or without `fields`. 0, FAIL_MEMORY. */
-static int read_content(const struct declared_write *write, const struct key_definition *old,
-			uint64_t *out)
+static int read_content(struct field_source source, const struct key_definition *old, uint64_t *out)
 {
-	struct field_source source = write->fields;
 	struct action action = *source.action;
 	struct field_sums sums;
 	int r;
 
-	action.unique.count = 0;
-	action.may_differ.pointers = old->may_differ;
-	action.may_differ.count = old->may_differ_count;
-	action.token_pointer = old->token_pointer;
-	source.action = &action;
-	if (!old->types && action.field_count)
+	if (old) {
+		action.unique.count = 0;
+		action.may_differ.pointers = old->may_differ;
+		action.may_differ.count = old->may_differ_count;
+		action.token_pointer = old->token_pointer;
+		source.action = &action;
+	}
+	if (old && !old->types && action.field_count)
 		source.command = NULL;
 	r = field_digests_make(&source, NULL, &sums);
 	*out = sums.compared;
@@ -182,6 +182,30 @@ static int look_under_signer(struct request *request, struct declared_write *wri
 	return r < 0 ? r : !r;
 }
 
+/* Release 0.10.0's content keys have the labels of linked parts. `old` is NULL for this file. */
+static int look_under_other_labels(struct request *request, struct declared_write *write,
+				   const struct key_definition *old,
+				   struct declared_request subject)
+{
+	const struct rule_unique *unique = old ? &old->unique : &request->policy.action->unique;
+	struct field_source source = write->fields;
+	struct declared_key key;
+	int r;
+
+	if (!unique->is_per_content || !write->payload.relabelled)
+		return 0;
+	source.has_other_labels = true;
+	r = read_content(source, old, &subject.content);
+	if (r == 0 && look_under_signer(request, write, unique, subject, &key) < 0)
+		return FAIL_MEMORY;
+	if (r == 0)
+		r = declared_key_of(unique, &subject, request->mem, &key);
+	if (r != 0)
+		return r < 0 ? r : 0;
+	return earlier_add_lookup(request, write,
+				  (struct declared_lookup){LOOKUP_BUSINESS_KEY, key.digest});
+}
+
 static int look_under(struct request *request, struct declared_write *write,
 		      const struct key_definition *old)
 {
@@ -201,7 +225,7 @@ static int look_under(struct request *request, struct declared_write *write,
 	if (old->format != KEY_FORMAT_DECLARED)
 		return version_1_add_lookups(request, write, old, subject.named);
 	if (look_under_name(request, write, old->name) != 0 ||
-	    (old->unique.is_per_content && read_content(write, old, &subject.content) != 0))
+	    (old->unique.is_per_content && read_content(write->fields, old, &subject.content) != 0))
 		return FAIL_MEMORY;
 	subject.fields = old->body.fields;
 	subject.field_count = old->body.field_count;
@@ -213,6 +237,7 @@ static int look_under(struct request *request, struct declared_write *write,
 	write->is_retyped |=
 		is_retyped(&request->policy.action->unique, &write->key, &old->unique, &key);
 	if (look_under_other_form(request, write, &old->unique, subject) != 0 ||
+	    look_under_other_labels(request, write, old, subject) != 0 ||
 	    look_under_signer(request, write, &old->unique, subject, &(struct declared_key){0}) < 0)
 		return FAIL_MEMORY;
 	return earlier_add_lookup(request, write,
@@ -229,6 +254,8 @@ int earlier_add_lookups(struct request *request, struct declared_write *write)
 		write->claim.signer_key = &write->signer_key.digest;
 	if (r >= 0)
 		r = look_under_other_form(request, write, unique, write->subject);
+	if (r == 0)
+		r = look_under_other_labels(request, write, NULL, write->subject);
 	for (const struct earlier_definition *it = keys ? keys->earlier : NULL; r == 0 && it;
 	     it = it->next)
 		r = look_under(request, write, &it->definition);
