@@ -39,6 +39,7 @@ class Board:
     stored: Callable[[Item], Item] = dict
     listed: Callable[[list[Item]], object] = list
     page: int | None = None  # a longer list links to its next page
+    has_total_header: bool = False
     items: list[Item] = field(default_factory=list)
     faults: list[str] = field(default_factory=list)
 
@@ -61,6 +62,8 @@ class Messages(Handler):
         self.send_response_only(200)
         self.send_header('Date', self.date_time_string())
         self.send_header('Content-Length', str(len(body)))
+        if board.has_total_header:
+            self.send_header('X-Total-Count', str(len(answer)))
         if has_more:
             self.send_header('Link', '</v1/messages?page=2>; rel="next"')
         self.end_headers()
@@ -241,6 +244,15 @@ def test_long_list_needs_a_sign_of_its_end(user: User, query: str, listed: Calla
         board.add({**MESSAGE, 'text': f'Batch {number}', 'ref': 'a' * 32}, HOUR)
     board.items.sort(key=lambda item: item['created_at'])
     assert retried(user, board, fault, 'Beyond') == result
+
+
+def test_total_in_a_header_shows_the_end(user: User) -> None:
+    """Gitea lists an issue's comments so."""
+    board = Board(has_total_header=True)
+    for number in range(25):
+        board.add({**MESSAGE, 'text': f'Batch {number}'}, 72 * HOUR)
+    init(user, board, '--marker', 'ref', '--search', 'GET /v1/messages')
+    assert retried(user, board, '502 before', 'Lost') == (0, 1)
 
 
 def test_list_that_is_already_cut_is_not_called_consistent(user: User) -> None:
