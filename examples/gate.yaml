@@ -631,7 +631,7 @@ mcp:
         # searchable: false
       # created_at:
         # type: timestamp
-        # Exclude the field from the fingerprint because the upstream sets its value.
+        # Exclude a field that the upstream or client generates from the fingerprint.
         # server_assigned: true
       # recipient:
         # type: object

@@ -225,8 +225,7 @@ const struct setting setting_action_rows[] = {
 	 .kind = KIND_BOOL,
 	 .at = IN_FIELD(field.is_server_assigned),
 	 .example = "true",
-	 .help = "Exclude the field from the fingerprint, because the upstream sets its value or "
-		 "the client generates one for each request."},
+	 .help = "Exclude a field that the upstream or client generates from the fingerprint."},
 	{.name = FIELD_PREFIX "secret",
 	 .kind = KIND_BOOL,
 	 .at = IN_FIELD(field.is_secret),
