@@ -120,7 +120,6 @@ function parseRun(text) {
     pipe,
     ...parseLists(hosts, ca),
     updates: text.includes(' updates=1') && `${pipe}.updates`,
-    knowsClients: text.includes(' client=1'),
     url: `http://counterfoil:${secret}@${LOOPBACK}:${port}`,
   };
 }
@@ -227,7 +226,7 @@ function findRoute(options, servername) {
   if (!run) return null;
   if (isHttp2) return { ...route, bypass: 'http2' };
   if (named === name) return route;
-  const canRedirect = run.knowsClients && require('net').isIP(name) && [name, named].includes(hostHeader(options));
+  const canRedirect = require('net').isIP(name) && [name, named].includes(hostHeader(options));
   return canRedirect ? { ...route, addresses: [name] } : { ...route, bypass: 'address' };
 }
 
@@ -238,7 +237,7 @@ function hostHeader(options) {
 }
 
 function reportBypass({ run, target }, reason) {
-  if (run && run.knowsClients) report(`${target} ${reason}`, run);
+  if (run) report(`${target} ${reason}`, run);
 }
 
 // Once the socket has connected, `take` gets its next write: a function that sends it, and its pieces.
@@ -260,7 +259,7 @@ function takeWrite(socket, take) {
 
 // A client keeps an address of its own only if every run that names the host allows it.
 function writeIfAllowed(socket, write, route, among = runs) {
-  const run = runNaming(route.name, route.port, true, among.filter((each) => each.knowsClients));
+  const run = runNaming(route.name, route.port, true, among);
   if (!run) {
     reportBypass(route, 'address');
     return write();
@@ -346,7 +345,7 @@ function redirect(socket, route, options) {
   const host = options.host || 'localhost';
   const own = ownLookup(options);
   const redirected = { ...options, host: LOOPBACK, port: route.run.port, localAddress: undefined };
-  if (!route.run.knowsClients || (route.isClient && !own)) return redirected;
+  if (route.isClient && !own) return redirected;
 
   const lookup = (name, hints, done) => {
     const proceed = () => checkPort(socket, route, (isDown) => {
@@ -536,7 +535,7 @@ function withTrust(tls, options) {
   const settings = roots | (secureContext.context.getCertificate() ? OWN_CERTIFICATE : 0);
 
   addTrust(secureContext, route.run);
-  if (settings && route.run.knowsClients) route.settings = String.fromCharCode(settings);
+  if (settings) route.settings = String.fromCharCode(settings);
   if (socket) route.isClient = true;
   if (socket && route.settings && !socket.connecting) fs.writeSync(socket._handle.fd, route.settings);
   return { ...options, secureContext, [ROUTE]: route };

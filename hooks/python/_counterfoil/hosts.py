@@ -26,7 +26,6 @@ class Run:
         self.updates = self.pipe + '.updates' if ' updates=1' in entry else ''
         self.last_update = b''
         self.url = 'http://counterfoil:%s@%s:%s' % (self.secret, LOOPBACK, port)
-        self.knows_clients = ' client=1' in entry
 
     def set_lists(self, hosts: str, ca: str) -> None:
         self.hosts = {(each.rpartition(':')[0], int(each.rpartition(':')[2])) for each in hosts.split(',') if each}
@@ -123,7 +122,7 @@ def split_authority(text: str, default_port: int) -> tuple[str, int]:
 
 def report_direct(name: str, port: int, reason: str) -> None:
     run, line = find_run(name, port, True), authority(name, port) + ' ' + reason
-    if run and run.knows_clients and line not in contacts:
+    if run and line not in contacts:
         contacts.add(line)
         run.is_live(line)
 

@@ -60,7 +60,7 @@ def tunnel(sock: Any, name: str, port: int, addresses: Sequence[str] = (), check
             raise refusal('' if status.startswith(b'HTTP/1.1 502 ') else status.decode('latin-1'))
         return True
 
-    return run is not None and (run.knows_clients or not addresses) and replace(sock, prepare)
+    return run is not None and replace(sock, prepare)
 
 
 def require_direct(name: str, port: int) -> None:
@@ -68,7 +68,7 @@ def require_direct(name: str, port: int) -> None:
     import _socket
     line = b'CONNECT %s HTTP/1.1' % authority(name, port).encode()
     for run in runs:
-        if run.knows_clients and run.hosts & {(name, port), (name, 0)} and run.is_live():
+        if run.hosts & {(name, port), (name, 0)} and run.is_live():
             new = _socket.socket()
             try:
                 new.settimeout(TUNNEL_SECONDS)
@@ -102,6 +102,6 @@ def describe_tls(sock: Any, context: Any) -> bool:
     settings = getattr(context, '_counterfoil_settings', 0)
     if not getattr(context, 'check_hostname', False):  # also without verification, and for pyOpenSSL's callbacks
         settings |= OWN_ROOTS
-    if run and run.knows_clients and settings:
+    if run and settings:
         posix.write(sock.fileno(), bytes([settings]))
     return run is not None

@@ -76,17 +76,14 @@ static void write_hosts(struct json_writer *json, const struct settings *setting
 	json_close_array(json);
 }
 
-/* Wildcards have their own list, because release 0.6.0 rejects one among the hosts. */
-static void write_tunnels(struct json_writer *json, const struct settings *settings,
-			  bool are_wildcards)
+static void write_tunnels(struct json_writer *json, const struct settings *settings)
 {
 	struct host host;
 
-	json_name(json, are_wildcards ? "tunnel_wildcards" : "tunnel");
+	json_name(json, "tunnel");
 	json_open_array(json);
 	for (size_t i = 0; i < settings->proxy.tunnel.count; i++) {
-		if (tunnel_entry_read(settings->proxy.tunnel.texts[i], &host) &&
-		    (host.name[0] == '*') == are_wildcards) {
+		if (tunnel_entry_read(settings->proxy.tunnel.texts[i], &host)) {
 			write_host(json, host, 443);
 			write_host(json, host, 80);
 		}
@@ -106,8 +103,7 @@ static void respond_setup(struct central *central, struct exchange *exchange,
 		json_writer_init(&json, &body);
 		json_open_object(&json);
 		write_hosts(&json, gate_settings(central->gate));
-		write_tunnels(&json, gate_settings(central->gate), false);
-		write_tunnels(&json, gate_settings(central->gate), true);
+		write_tunnels(&json, gate_settings(central->gate));
 		json_pair(&json, "ca", buf_str(&pem));
 		json_put_text(&json, "task", str_from(agent->given.task));
 		json_close_object(&json);

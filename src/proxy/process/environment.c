@@ -329,7 +329,6 @@ static bool put_hooks(struct environment *environment, const struct proxy_listen
 	}
 	buf_init(&entry, ENVIRONMENT_MEMORY);
 	hooks_describe(hooks, listener->link->shared, listener->secret, ca_pem, &entry);
-	buf_append_str(&entry, STR(" client=1"));
 	hooks->has_updates = listener->remote != NULL;
 	if (hooks->has_updates)
 		buf_append_str(&entry, STR(" updates=1"));

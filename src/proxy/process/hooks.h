@@ -13,7 +13,6 @@
  *   PIPE    the path of a FIFO
  *   HOSTS   NAME:PORT entries, separated by commas; empty without hosts
  *   CA      the run's CA certificate, DER in base64 on one line; empty without hosts
- *   client= 1 if the listener understands what "Clients" describes
  *   updates= 1 if HOSTS and CA can change, as with --gateway
  *
  * Updates. Such a run keeps its current HOSTS and CA in the file PIPE.updates, which a hook reads

@@ -348,8 +348,6 @@ const char *remote_read_setup(struct str body, struct remote *remote, struct run
 		wrong = read_hosts(json_member(setup, STR("hosts")), run, remote->is_intercepted);
 	if (!wrong)
 		wrong = read_hosts(json_member(setup, STR("tunnel")), run, NULL);
-	if (!wrong && json_member(setup, STR("tunnel_wildcards")))
-		wrong = read_hosts(json_member(setup, STR("tunnel_wildcards")), run, NULL);
 	if (!read_ca(json_member_str(setup, "ca"), &remote->ca))
 		wrong = NOT_A_LISTENER;
 	if (!wrong && !task_id_fault(json_member_str(setup, "task")))
