@@ -29,6 +29,12 @@ static inline bool host_equal(const struct host *a, const struct host *b)
 	return a->port == b->port && strcmp(a->name, b->name) == 0;
 }
 
+/* Whether they are equal, or are localhost, 127.0.0.1 or [::1] on one port. */
+bool host_is_same(const struct host *a, const struct host *b);
+
+/* Spelling `index` of a loopback host, on the same port. False past the end, or for other hosts. */
+bool host_synonym(const struct host *host, size_t index, struct host *out);
+
 enum { UPSTREAM_HOSTS_PER_ENTRY = 3 };
 
 /*
@@ -42,7 +48,7 @@ size_t upstream_hosts_at(const struct settings_upstream *upstream, size_t index,
 static inline bool upstream_has_hosts(const struct settings_upstream *upstream)
 {
 	return upstream && !upstream->is_implicit &&
-	       (upstream->hosts.count || upstream->profile.len || upstream->has_default_host);
+	       (upstream->hosts.count || upstream->profile.len || upstream->has_url_host);
 }
 
 static inline bool upstream_lends_credential(const struct settings_upstream *upstream)
@@ -65,7 +71,16 @@ static inline struct str upstream_below(const struct settings_upstream *inner,
 /* Whether its `hosts` include this name and port. */
 bool upstream_lists_host(const struct settings_upstream *upstream, const struct host *host);
 
-/* Whether this is one of its own hosts, listed or by default. */
+/* Whether the host of its URL is intercepted for it, even if `hosts` does not list that. */
+static inline bool upstream_intercepts_url(const struct settings_upstream *upstream)
+{
+	return upstream_has_hosts(upstream) && (upstream->has_url_host || !upstream->hosts.count);
+}
+
+/* How the upstream's `hosts`, or else its URL, spell this host. Another host stays as it is. */
+struct host upstream_spell_host(const struct settings_upstream *upstream, const struct host *host);
+
+/* Whether this is one of its own hosts, in any spelling. */
 bool upstream_intercepts(const struct settings_upstream *upstream, const struct host *host);
 
 /* Whether the proxy listener intercepts this name and port, and whether it tunnels them. */
@@ -84,6 +99,9 @@ const char *tunnel_bypassed_upstream(const struct settings *settings, const stru
 	"10.0.0.7:8443, without a scheme or wildcard"
 
 struct reading;
+
+/* While loading: sets has_url_host. */
+void upstreams_claim_url_hosts(struct settings *settings);
 
 /* While loading: reports invalid entries, and hosts that lead to two upstreams. */
 void check_hosts(struct reading *reading);

@@ -168,6 +168,7 @@ struct settings_upstream {
 	/* counterfoil run; see config/hosts.h */
 	struct text_list hosts; /* whose requests are intercepted and sent to `url` */
 	bool has_default_host;	/* without `hosts`: the host of `url` is intercepted */
+	bool has_url_host;	/* so it is, although `hosts` may lack it */
 	bool is_implicit;	/* a run added it; no file declares it */
 	struct str profile;	/* its name or file; empty: none */
 	int client_mode;	/* enum client_mode; already resolved against the top level */

@@ -37,6 +37,7 @@ struct destination {
 struct interception {
 	struct adoption adoption;
 	struct destination destination;
+	struct host spelled;	 /* its host, as the upstream of the last request spells it */
 	const char *addresses;	 /* that the client resolved the host to; or empty */
 	bool uses_name;		 /* the gateway does not connect to them */
 	struct project *project; /* NULL: the settings are the worker's */

@@ -55,7 +55,8 @@ struct http_request {
 	int minor;		   /* HTTP/1.minor, 0 or 1 */
 	struct http_field *fields; /* in the order sent */
 	size_t field_count;
-	struct str host; /* authority of the target, or Host; empty: none (1.0) */
+	struct str host;	 /* authority of the target, or Host; empty: none (1.0) */
+	struct str spelled_host; /* an intercepted loopback host, as its upstream spells it */
 	enum http_framing framing;
 	uint64_t length;       /* with HTTP_LENGTH */
 	bool is_persistent;    /* the client allows another request on this connection */

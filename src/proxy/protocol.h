@@ -28,9 +28,16 @@ enum {
 /* Positions among the hello's descriptors. */
 enum { RUN_FD_SHARED, RUN_FD_ROOTS };
 
+enum run_target_kind {
+	TARGET_NAMED,
+	TARGET_URL,	/* of an upstream whose `hosts` lack it */
+	TARGET_SYNONYM, /* another spelling of an earlier loopback target */
+};
+
 /* A host to intercept. */
 struct run_target {
-	struct host host;		/* port 0: every port */
+	struct host host; /* port 0: every port */
+	enum run_target_kind kind;
 	char profile[RUN_PROFILE_SIZE]; /* or empty */
 };
 

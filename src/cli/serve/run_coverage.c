@@ -30,6 +30,8 @@ static bool is_same_api(const struct host *one, const struct host *other)
 {
 	struct profile first, second;
 
+	if (host_is_same(one, other))
+		return true;
 	if (strcmp(one->name, other->name) == 0)
 		return !one->port || one->port == 80 || one->port == 443 || other->port == 80 ||
 		       other->port == 443;
@@ -43,7 +45,8 @@ static bool is_unmatched(const struct proxy_listener *listener, size_t target)
 {
 	const struct run_shared *shared = listener->link->shared;
 
-	if (shared->coverage.has_nested_run || was_contacted(listener, target))
+	if (shared->coverage.has_nested_run || shared->targets[target].kind != TARGET_NAMED ||
+	    was_contacted(listener, target))
 		return false;
 	for (size_t i = 0; i < shared->target_count; i++) {
 		if (i != target &&

@@ -46,26 +46,10 @@ static bool authenticates_callers(const struct settings *settings)
 	return settings->accounts.from != SETTINGS_ACCOUNTS_CREDENTIAL;
 }
 
-static void warn_of_hosts(struct reading *reading, const struct settings_upstream *upstream,
-			  const struct node *hosts)
-{
-	const struct host own = host_of_url(&upstream->url);
-	char text[HOST_TEXT_SIZE];
-
-	if (hosts && own.port && !settings_intercepts(reading->settings, &own))
-		reading_warn_to(
-			WARN_RUN, reading, hosts->place,
-			"add it to `hosts`, or remove `hosts` if programs call only the url",
-			"the hosts of upstream %s lack %s, the host of its url, so a run does "
-			"not protect writes to that host",
-			upstream->name.at, host_write(&own, upstream->url.is_tls ? 443 : 80, text));
-}
-
 static void warn_of_upstream(struct reading *reading, const struct settings_upstream *upstream)
 {
 	const struct node *map = node_at(node_at(reading->root, "upstreams"), upstream->name.at);
 
-	warn_of_hosts(reading, upstream, node_at(map, "hosts"));
 	if (upstream->credential.secret.len && !upstream->credential.allow_unauthenticated &&
 	    !authenticates_callers(reading->settings))
 		reading_warn(

@@ -62,6 +62,29 @@ const char *host_write(const struct host *host, uint16_t usual_port, char out[HO
 	return out;
 }
 
+bool host_synonym(const struct host *host, size_t index, struct host *out)
+{
+	static const char *const names[] = {"127.0.0.1", "localhost", "::1"};
+	const size_t count = sizeof(names) / sizeof(names[0]);
+
+	for (size_t i = 0; index < count && i < count; i++) {
+		if (strcmp(host->name, names[i]) != 0)
+			continue;
+		*out = (struct host){.port = host->port};
+		snprintf(out->name, sizeof(out->name), "%s", names[index]);
+		return true;
+	}
+	return false;
+}
+
+bool host_is_same(const struct host *a, const struct host *b)
+{
+	struct host unused;
+
+	return a->port == b->port &&
+	       (host_equal(a, b) || (host_synonym(a, 0, &unused) && host_synonym(b, 0, &unused)));
+}
+
 size_t upstream_hosts_at(const struct settings_upstream *upstream, size_t index,
 			 struct host out[UPSTREAM_HOSTS_PER_ENTRY])
 {
@@ -91,12 +114,62 @@ bool upstream_lists_host(const struct settings_upstream *upstream, const struct 
 	return false;
 }
 
+/* The entry that is spelled like `host`, or else one that is the same host. */
+static bool find_listed(const struct settings_upstream *upstream, const struct host *host,
+			struct host *out)
+{
+	*out = *host;
+	for (size_t i = 0; !upstream_lists_host(upstream, out); i++) {
+		if (!host_synonym(host, i, out))
+			return false;
+	}
+	return true;
+}
+
+struct host upstream_spell_host(const struct settings_upstream *upstream, const struct host *host)
+{
+	const struct host own = host_of_url(&upstream->url);
+	struct host listed;
+
+	if (find_listed(upstream, host, &listed))
+		return listed;
+	return host_is_same(&own, host) ? own : *host;
+}
+
 bool upstream_intercepts(const struct settings_upstream *upstream, const struct host *host)
 {
 	const struct host own = host_of_url(&upstream->url);
+	struct host listed;
 
-	return upstream->hosts.count ? upstream_lists_host(upstream, host)
-				     : upstream_has_hosts(upstream) && host_equal(&own, host);
+	return find_listed(upstream, host, &listed) ||
+	       (upstream_intercepts_url(upstream) && host_is_same(&own, host));
+}
+
+static bool shares_url_host(const struct settings *settings, const struct settings_upstream *own)
+{
+	const struct host host = host_of_url(&own->url);
+
+	for (size_t i = 0; i < settings->upstream_count; i++) {
+		const struct settings_upstream *other = &settings->upstreams[i];
+		struct host its = host_of_url(&other->url);
+
+		if (other != own && (host_is_same(&its, &host) || find_listed(other, &host, &its)))
+			return true;
+	}
+	return false;
+}
+
+/* Only `hosts` says where a stored credential is lent, and which upstream has a shared host. */
+void upstreams_claim_url_hosts(struct settings *settings)
+{
+	for (size_t i = 0; i < settings->upstream_count; i++) {
+		struct settings_upstream *upstream = &settings->upstreams[i];
+
+		upstream->has_url_host =
+			upstream->has_default_host ||
+			(upstream->url.port && !upstream_lends_credential(upstream) &&
+			 !shares_url_host(settings, upstream));
+	}
 }
 
 bool settings_intercepts(const struct settings *settings, const struct host *host)

@@ -25,7 +25,10 @@ static int add_routes(struct arena *mem, struct route_list *list, const struct r
 
 int upstreams_inherit(struct reading *reading)
 {
-	return upstreams_inherit_from(reading, 0);
+	int r = upstreams_inherit_from(reading, 0);
+
+	upstreams_claim_url_hosts(reading->settings);
+	return r;
 }
 
 /* A client that still calls the old address would otherwise bypass the keys that moved. */

@@ -32,7 +32,9 @@ const struct setting setting_upstream_rows[] = {
 	 .example = "[api.example.com]",
 	 .help = "Hosts that `counterfoil run` and the proxy listener intercept and send to this "
 		 "upstream's url. A name without a port covers 443, 80 and the port of url. The "
-		 "default is the host of url."},
+		 "host of url is the default. It is also added to a list, unless the upstream has "
+		 "a "
+		 "stored credential or shares that host with another."},
 	{.name = UPSTREAM_PREFIX "accounts",
 	 .kind = KIND_ACCOUNTS,
 	 .at = IN_UPSTREAM(accounts),

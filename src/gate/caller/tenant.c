@@ -193,7 +193,10 @@ void tenant_identify_in(enum digest_format format, const struct settings *settin
 	struct tenant_digests digests = tenant_digests_in(format, settings, request);
 
 	if (upstream->preserve_host)
-		digests.plain += digest_of(without_port(request->host), STR(""), 0);
+		digests.plain +=
+			digest_of(without_port(request->spelled_host.len ? request->spelled_host
+									 : request->host),
+				  STR(""), 0);
 	caller->tenant = (int64_t)((digests.plain + digests.secret) >> 1 | 1);
 	caller->evidence.tenant = digests.plain;
 }

@@ -50,8 +50,11 @@ bool confinement_allows_host(const struct settings_upstream *upstream, struct st
 	if (!host_read(authority, &host))
 		return false;
 	if (host.port)
-		return host_equal(&host, &own) || upstream_lists_host(upstream, &host);
-	for (size_t i = 0; i < upstream->hosts.count && strcmp(host.name, own.name) != 0; i++)
+		return host_is_same(&host, &own) || upstream_intercepts(upstream, &host);
+	own.port = 0;
+	for (size_t i = 0; i < upstream->hosts.count && !host_is_same(&host, &own); i++) {
 		(void)host_read(upstream->hosts.texts[i], &own);
-	return strcmp(host.name, own.name) == 0;
+		own.port = 0;
+	}
+	return host_is_same(&host, &own);
 }

@@ -19,10 +19,12 @@ int http_sender_read(struct request *request, const struct exchange *exchange)
 		return FAIL_MEMORY;
 	input->task = caller_task(&input->caller, run && !job.task.len ? run->task : job.task);
 	input->run = run && !job.attempt.len ? run->run : job.attempt;
-	input->sender = (struct request_sender){.task = input->task,
-						.attempt = input->run,
-						.headers = headers,
-						.host = text_without_port(http->host)};
+	input->sender = (struct request_sender){
+		.task = input->task,
+		.attempt = input->run,
+		.headers = headers,
+		.host = text_without_port(http->spelled_host.len ? http->spelled_host
+								 : http->host)};
 	/* A header that Connection names never reaches the upstream, so it selects no tenant. */
 	for (size_t i = 0; i < http->field_count; i++) {
 		if (!http_is_hop_by_hop(http->fields, searched, http->fields[i].name))

@@ -23,7 +23,9 @@ bool destination_is_url(const struct destination *destination,
 	if (upstream->url.port != destination->host.port)
 		return false;
 	own = host_of_url(&upstream->url);
-	return host_equal(&own, &destination->host);
+	return host_equal(&own, &destination->host) ||
+	       (host_is_same(&own, &destination->host) &&
+		!upstream_lists_host(upstream, &destination->host));
 }
 
 static bool is_below(struct str path, struct str base)
@@ -33,8 +35,8 @@ static bool is_below(struct str path, struct str base)
 }
 
 /* How well an upstream fits; 0: not at all. */
-static size_t fit(const struct settings_upstream *upstream, const struct destination *destination,
-		  struct str path)
+static size_t fit_spelled(const struct settings_upstream *upstream,
+			  const struct destination *destination, struct str path)
 {
 	bool is_listed = upstream_lists_host(upstream, &destination->host);
 	struct str former_base = upstream->moved_from.base_path;
@@ -51,6 +53,27 @@ static size_t fit(const struct settings_upstream *upstream, const struct destina
 	if (!upstream->is_implicit)
 		return 2 + 2 * upstream->url.base_path.len + is_listed;
 	return str_equal(upstream->profile, destination->profile);
+}
+
+/*
+ * Another spelling of a loopback host fits just less well, and as an alias only beats an upstream
+ * that a run added. It leads neither past a run's profile nor to a credential that `hosts` limits.
+ */
+static size_t fit(const struct settings_upstream *upstream, const struct destination *destination,
+		  struct str path)
+{
+	const struct host own = host_of_url(&upstream->url);
+	struct destination spelled = *destination;
+	size_t its_fit;
+
+	if (!host_equal(&own, &destination->host))
+		spelled.host = upstream_spell_host(upstream, &destination->host);
+	its_fit = fit_spelled(upstream, &spelled, path);
+	if (host_equal(&spelled.host, &destination->host))
+		return its_fit <= 1 || its_fit == SIZE_MAX ? its_fit : 2 * its_fit + 1;
+	if (destination->profile.len || !upstream_intercepts(upstream, &destination->host))
+		return 0;
+	return its_fit == SIZE_MAX ? 2 : 2 * its_fit;
 }
 
 /* NULL if there is none. */
@@ -104,7 +127,7 @@ bool destination_has_mcp(const struct settings *settings, const struct destinati
 
 		if (server->is_remote && (destination_is_url(destination, upstream) ||
 					  (aliased && upstream_shares_host(upstream, aliased)) ||
-					  upstream_lists_host(upstream, &destination->host)))
+					  upstream_intercepts(upstream, &destination->host)))
 			return true;
 	}
 	return false;
@@ -173,10 +196,27 @@ static bool is_for(struct str authority, const struct host *host, const char *ad
 {
 	struct host named;
 
-	return !authority.len ||
-	       (host_read(authority, &named) &&
-		(strcmp(named.name, host->name) == 0 || strcmp(named.name, address) == 0) &&
-		(!named.port || named.port == host->port));
+	if (!authority.len || !host_read(authority, &named))
+		return !authority.len;
+	named.port = named.port ? named.port : host->port;
+	return host_is_same(&named, host) ||
+	       (strcmp(named.name, address) == 0 && named.port == host->port);
+}
+
+/* Under preserve_host the name is part of the caller, whichever spelling a retry has. */
+static bool spell_host(struct exchange *exchange, const struct settings_upstream *upstream)
+{
+	struct interception *interception =
+		list_entry(exchange->adoption, struct interception, adoption);
+	char text[HOST_TEXT_SIZE];
+	struct host unused;
+
+	interception->spelled = upstream_spell_host(upstream, &interception->destination.host);
+	if (!exchange->request.host.len || !host_synonym(&interception->spelled, 0, &unused))
+		return true;
+	exchange->request.spelled_host =
+		arena_str(&exchange->mem, str_from(host_write(&interception->spelled, 0, text)));
+	return exchange->request.spelled_host.at != NULL;
 }
 
 /* Routes are relative to the base path, which the upstream client puts back. */
@@ -276,6 +316,7 @@ bool interception_route(const struct settings *settings, struct exchange *exchan
 			      "The path must spell the upstream's base path exactly, without "
 			      "doubled slashes or dot segments. Nothing was sent.");
 	exchange->upstream = (size_t)(upstream - settings->upstreams);
-	return cut_base_path(exchange, upstream->url.base_path) ||
+	return (spell_host(exchange, upstream) &&
+		cut_base_path(exchange, upstream->url.base_path)) ||
 	       refuse(out_refusal, PROBLEM_OVERLOADED, 0, NULL);
 }

@@ -70,7 +70,7 @@ int64_t mcp_url_digest(const struct settings *settings, struct exchange *exchang
 {
 	char host[HOST_TEXT_SIZE];
 
-	host_write(&interception_of(exchange)->destination.host, 0, host);
+	host_write(&interception_of(exchange)->spelled, 0, host);
 	return digest_url(settings, exchange, str_from(host),
 			  &settings->upstreams[exchange->upstream].url);
 }
@@ -79,7 +79,7 @@ static int64_t digest_first_url(const struct mcp_session *session, struct exchan
 {
 	const struct settings *settings = mcp_settings(session);
 	const struct settings_upstream *upstream = &settings->upstreams[exchange->upstream];
-	struct host host = interception_of(exchange)->destination.host;
+	struct host host = interception_of(exchange)->spelled;
 	char text[HOST_TEXT_SIZE];
 
 	if (!upstream->moved_from.text.len)

@@ -63,7 +63,7 @@ static void read_intercepted(struct mcp_call *call, struct request_input *input)
 	size_t path_len = str_find(envelope->target, '?');
 
 	read_headers(call, envelope->headers, &input->sender);
-	input->sender.host = str_from(call->session->run->destination.host.name);
+	input->sender.host = str_from(call->session->run->spelled.name);
 	input->sender.path = str_of(envelope->target.at, path_len);
 	input->sender.path.len -= str_ends_with(input->sender.path, STR("/"));
 	input->parts.query = str_from_index(envelope->target, path_len + 1);

@@ -56,6 +56,17 @@ static void write_host(struct json_writer *json, struct host host, uint16_t usua
 	json_text(json, host_write(&host, 0, text));
 }
 
+static void write_spellings(struct json_writer *json, struct host host)
+{
+	struct host synonym;
+
+	write_host(json, host, 0);
+	for (size_t i = 0; host_synonym(&host, i, &synonym); i++) {
+		if (!host_equal(&synonym, &host))
+			write_host(json, synonym, 0);
+	}
+}
+
 /* Each with its port. One may appear twice. */
 static void write_hosts(struct json_writer *json, const struct settings *settings)
 {
@@ -66,11 +77,11 @@ static void write_hosts(struct json_writer *json, const struct settings *setting
 	for (size_t i = 0; i < settings->upstream_count; i++) {
 		const struct settings_upstream *upstream = &settings->upstreams[i];
 
-		if (upstream_has_hosts(upstream) && !upstream->hosts.count)
-			write_host(json, host_of_url(&upstream->url), 0);
+		if (upstream_intercepts_url(upstream))
+			write_spellings(json, host_of_url(&upstream->url));
 		for (size_t entry = 0; entry < upstream->hosts.count; entry++) {
 			for (size_t n = upstream_hosts_at(upstream, entry, hosts); n-- > 0;)
-				write_host(json, hosts[n], 0);
+				write_spellings(json, hosts[n]);
 		}
 	}
 	json_close_array(json);

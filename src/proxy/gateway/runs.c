@@ -169,6 +169,8 @@ static bool take_targets(struct run_upstreams *upstreams, const struct run_share
 	for (size_t i = 0; i < count && count <= RUN_TARGETS_MAX; i++) {
 		struct run_handover origin = {.target = shared->targets[i], .is_https = true};
 
+		if (origin.target.kind == TARGET_SYNONYM)
+			continue;
 		if (!origin.target.host.port)
 			origin.target.host.port = 443;
 		if (!is_valid(&origin.target) || !run_upstreams_add(upstreams, &origin))

@@ -287,7 +287,8 @@ static struct str list_hosts(const struct run_shared *shared, struct arena *mem)
 	     i++) {
 		const struct host *target = &shared->targets[i].host;
 
-		if (i && strcmp(target->name, shared->targets[i - 1].host.name) == 0)
+		if (shared->targets[i].kind != TARGET_NAMED ||
+		    (i && strcmp(target->name, shared->targets[i - 1].host.name) == 0))
 			continue;
 		list = arena_printf(mem, "%.*s%s%s", STR_ARG(list), shown++ ? ", " : "",
 				    host_write(target, 443, host));

@@ -116,7 +116,7 @@ static void copy_connection(const struct settings *settings, struct settings_ups
 		const struct settings_upstream *declared = &settings->upstreams[i];
 
 		if (declared->is_implicit || declared->url.is_tls != upstream->url.is_tls ||
-		    !str_equal(declared->url.authority, upstream->url.authority))
+		    !upstream_shares_host(upstream, declared))
 			continue;
 		upstream->ca_file = declared->ca_file;
 		upstream->verify = declared->verify;
@@ -206,13 +206,14 @@ struct run_upstreams *run_upstreams_new(const struct egress *egress, int roots_f
 	return upstreams;
 }
 
-static bool add_target(struct run_shared *shared, const struct host *host)
+static bool add_target(struct run_shared *shared, const struct host *host,
+		       enum run_target_kind kind)
 {
 	if (run_target_find(shared->targets, shared->target_count, host))
 		return true;
 	if (shared->target_count >= RUN_TARGETS_MAX)
 		return false;
-	shared->targets[shared->target_count++] = (struct run_target){.host = *host};
+	shared->targets[shared->target_count++] = (struct run_target){.host = *host, .kind = kind};
 	return true;
 }
 
@@ -226,12 +227,25 @@ bool runs_add_configured_hosts(const struct settings *settings, struct run_share
 		size_t count;
 
 		if (upstream_has_hosts(upstream) && !upstream->hosts.count)
-			fits &= add_target(shared, &hosts[0]);
+			fits &= add_target(shared, &hosts[0], TARGET_NAMED);
 		for (size_t entry = 0; (count = upstream_hosts_at(upstream, entry, hosts));
 		     entry++) {
 			for (size_t j = 0; j < count; j++)
-				fits &= add_target(shared, &hosts[j]);
+				fits &= add_target(shared, &hosts[j], TARGET_NAMED);
 		}
+	}
+	for (size_t i = 0; i < settings->upstream_count; i++) {
+		const struct host own = host_of_url(&settings->upstreams[i].url);
+
+		if (upstream_intercepts_url(&settings->upstreams[i]))
+			fits &= add_target(shared, &own, TARGET_URL);
+	}
+	for (size_t i = 0, count = shared->target_count; i < count; i++) {
+		const struct host *host = &shared->targets[i].host;
+		struct host synonym;
+
+		for (size_t n = 0; host->port && host_synonym(host, n, &synonym); n++)
+			fits &= add_target(shared, &synonym, TARGET_SYNONYM);
 	}
 	return fits;
 }

@@ -32,7 +32,7 @@ bool run_upstreams_add(struct run_upstreams *upstreams, const struct run_handove
 /* Keeps only the first `count` origins. */
 void run_upstreams_truncate(struct run_upstreams *upstreams, size_t count);
 
-/* Appends the hosts of the declared upstreams. False: they do not fit. */
+/* Appends the hosts of the declared upstreams, then synonyms. False: they do not fit. */
 bool runs_add_configured_hosts(const struct settings *settings, struct run_shared *shared);
 
 #endif

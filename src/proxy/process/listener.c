@@ -225,7 +225,7 @@ static void intercept(struct client *client, const struct run_target *target)
 
 	listener->is_contacted[target - listener->link->shared->targets] = true;
 	is_done = link_ensure(listener->link, &reply);
-	handover.target.host = client->request.host;
+	handover.target.host.port = client->request.host.port;
 	if (is_done && handover.is_tunnel && !begin_tunnel(client, &handover))
 		return;
 	contacts_add(&listener->intercepted, &client->request.host);
@@ -283,6 +283,17 @@ static void relay_remote(struct client *client, const struct run_target *target)
 	curl_easy_cleanup(server);
 }
 
+/* The gateway gets the host under its first name, so that one upstream has all its spellings. */
+static const struct run_target *first_spelling(const struct run_shared *shared,
+					       const struct run_target *target)
+{
+	const struct run_target *first = target->kind == TARGET_SYNONYM ? shared->targets : target;
+
+	while (!host_is_same(&first->host, &target->host))
+		first++;
+	return first;
+}
+
 static void dispatch(struct client *client)
 {
 	const struct run_shared *shared = client->listener->link->shared;
@@ -298,7 +309,7 @@ static void dispatch(struct client *client)
 	else if (target && client->listener->remote)
 		relay_remote(client, target);
 	else if (target)
-		intercept(client, target);
+		intercept(client, first_spelling(shared, target));
 	else
 		relay(client, REPORT_NONE);
 }

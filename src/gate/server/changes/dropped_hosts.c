@@ -93,7 +93,7 @@ static void add_hosts(const struct load *load, size_t action, uint64_t from_ms, 
 	if (!upstream_has_hosts(upstream))
 		return;
 	period.host = host_of_url(&upstream->url);
-	if (!upstream->hosts.count)
+	if (upstream_intercepts_url(upstream))
 		add_period(&period, out);
 	for (size_t i = 0; i < upstream->hosts.count; i++) {
 		if (host_read(upstream->hosts.texts[i], &period.host))
