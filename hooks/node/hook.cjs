@@ -19,6 +19,8 @@ const PROXY_VARIABLES = [['HTTPS_PROXY', 'https_proxy'], ['HTTP_PROXY', 'http_pr
 const NO_PROXY_VARIABLES = ['NO_PROXY', 'no_proxy'];
 const NO_PROXY_LOOPBACK = ['localhost', LOOPBACK, '::1', '0.0.0.0', '127.0.0.0/8']; // as in src/proxy/egress.h
 const BROWSER_SCRIPT = 'data:application/x-ns-proxy-autoconfig,/*counterfoil*/';
+const SWITCHES = { NODE_USE_ENV_PROXY: 'true', PERL_LWP_ENV_PROXY: 'counterfoil', MOJO_PROXY: 'counterfoil' };
+const JAVA_OPTIONS = /-Dcounterfoil\.run .*? -Dhttps\.proxyHost=\S+/; // as in src/proxy/process/java.h
 const HOOKS = '/counterfoil-hooks-';
 const INSTALLED = Symbol.for('counterfoil.hook');
 const DISPATCHER = Symbol.for('undici.globalDispatcher.1');
@@ -576,7 +578,7 @@ function isRunsFile(value = '') {
 }
 
 function isRunsSwitch(name, value = '') {
-  return name === 'auto_proxy' ? value.startsWith(BROWSER_SCRIPT) : name === 'NODE_USE_ENV_PROXY' && value === 'true';
+  return name === 'auto_proxy' ? value.startsWith(BROWSER_SCRIPT) : value === SWITCHES[name];
 }
 
 function put(env, name, value) {
@@ -664,7 +666,7 @@ function restoreNoProxy(env, name) {
 
 function restoreProxySettings(env) {
   NO_PROXY_VARIABLES.forEach((name) => restoreNoProxy(env, name));
-  ['auto_proxy', 'NODE_USE_ENV_PROXY'].forEach((name) => {
+  ['auto_proxy', ...Object.keys(SWITCHES)].forEach((name) => {
     if (isRunsSwitch(name, env[name])) put(env, name, env[SAVED + name]);
   });
 }
@@ -745,6 +747,8 @@ function addProxy(env) {
   for (const [name, value] of Object.entries(inherited)) {
     if (!(name in env) && (isRunsFile(value) || isRunsSwitch(name, value))) env[name] = value;
   }
+  const java = JAVA_OPTIONS.exec(inherited.JAVA_TOOL_OPTIONS);
+  if (java && !JAVA_OPTIONS.test(env.JAVA_TOOL_OPTIONS)) env.JAVA_TOOL_OPTIONS = `${java[0]} ${env.JAVA_TOOL_OPTIONS || ''}`.trim();
   addNoProxy(env);
 }
 

@@ -29,6 +29,9 @@ bool no_proxy_next(struct str *list, struct str *out_entry);
 /* The entries that a run adds to NO_PROXY, unless they could exempt a named host. */
 #define NO_PROXY_LOOPBACK "localhost,127.0.0.1,::1,0.0.0.0,127.0.0.0/8"
 
+/* The value with which a run makes Perl's clients read the proxy variables. */
+#define SWITCH_VALUE "counterfoil"
+
 /* Whether the list has exactly this entry. */
 bool no_proxy_has(struct str list, struct str entry);
 

@@ -64,6 +64,7 @@ fuzz_targets = [
   'mcp/host_config',
   'mcp/mcp',
   'mcp/mcp_http',
+  'proxy/java',
   'proxy/proxy_listener',
   'proxy/proxy_request',
   'proxy/remote_setup',

@@ -48,7 +48,7 @@ class LineClient:
     def end(self):
         """Returns the number of replayed writes. The program itself printed nothing on stderr."""
         ran = self.shell.finish(self.process, '', SECONDS)
-        assert ran.returncode == 0 and ran.stderr.startswith('counterfoil: run_'), ran.stderr
+        assert ran.returncode == 0 and re.match(r'(Picked up JAVA_.*\n)?counterfoil: run_', ran.stderr), ran.stderr
         return int(re.search(r'(\d+) replayed', ran.stderr)[1])
 
 

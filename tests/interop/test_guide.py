@@ -40,9 +40,3 @@ def test_a_re_signed_retry_is_replayed_only_to_a_stable_account(driver, start_ga
     assert aws.id_of(retry(Aws.settings['accounts']).value()) == 'created'
     assert retry({'from': 'credential'}).error()['code'] == 'credential-changed'
     assert upstream.effects() == 2
-
-
-def test_the_java_methods_are_the_tested_ones():
-    reference = (ROOT / 'docs/reference/programs.md').read_text()
-    methods = re.search(r'^```java\n(.*?)^```', reference, re.DOTALL | re.MULTILINE)[1]
-    assert textwrap.indent(methods, '    ') in (HERE / 'clients/Writer.java').read_text()

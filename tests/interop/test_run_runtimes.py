@@ -1,4 +1,4 @@
-"""Java, PHP and Go have no start-up hook. Their clients use the proxy with the lines that the guide gives."""
+"""Clients in Go, PHP and Java that set up the proxy in their own code."""
 import os
 import subprocess
 
@@ -11,7 +11,7 @@ from harness.upstream import Upstream
 from line_client import CLIENTS, SECONDS, LineClient, in_parallel
 from servers import installed
 
-NAME = 'api.localhost'  # Go and Java never send localhost itself to a proxy
+NAME = 'api.localhost'  # Go never sends localhost itself to a proxy
 JARS = ['okhttp', 'okio', 'httpclient', 'httpcore', 'commons-codec', 'commons-logging']
 JAVA_LIBRARIES = ['HttpURLConnection', 'HttpClient', 'OkHttp', 'Apache']
 

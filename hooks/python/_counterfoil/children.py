@@ -17,7 +17,8 @@ if TYPE_CHECKING:
 DIRECTORY: str = sys._getframe(1).f_globals['DIRECTORY']  # of sitecustomize.py; this module has no __file__
 NODE_HOOK = DIRECTORY + '/node_modules/hook.cjs'
 PERMISSION = {'--permission', '--experimental-permission'}
-MANAGED = {'COUNTERFOIL_HOOK', 'PYTHONPATH', 'NODE_OPTIONS', *PROXIES, *ALL_PROXIES, *NO_PROXIES, *SWITCHES}
+JAVA, JAVA_FIRST, JAVA_LAST = 'JAVA_TOOL_OPTIONS', '-Dcounterfoil.run', '-Dhttps.proxyHost=127.0.0.1'  # see java.h
+MANAGED = {'COUNTERFOIL_HOOK', 'PYTHONPATH', 'NODE_OPTIONS', JAVA, *PROXIES, *ALL_PROXIES, *NO_PROXIES, *SWITCHES}
 ENV_OF_FORK_EXEC = 5
 
 
@@ -81,6 +82,9 @@ def add_proxy(env: dict[str, str]) -> None:
         env.setdefault(name, path)
     for name in SWITCHES.keys() & users.keys():
         env.setdefault(name, inherited(name))
+    java = inherited(JAVA).partition(JAVA_FIRST)[2].partition(JAVA_LAST)[0]
+    if java and JAVA_FIRST not in env.get(JAVA, ''):
+        env[JAVA] = (JAVA_FIRST + java + JAVA_LAST + ' ' + env.get(JAVA, '')).strip()
     add_no_proxy(env)
 
 

@@ -20,7 +20,8 @@ PROXIES = ('HTTPS_PROXY', 'https_proxy', 'HTTP_PROXY', 'http_proxy')
 ALL_PROXIES = ('ALL_PROXY', 'all_proxy')
 NO_PROXIES = ('NO_PROXY', 'no_proxy')
 # How the run's values start.
-SWITCHES = {'auto_proxy': 'data:application/x-ns-proxy-autoconfig,/*counterfoil*/', 'NODE_USE_ENV_PROXY': 'true'}
+SWITCHES = {'auto_proxy': 'data:application/x-ns-proxy-autoconfig,/*counterfoil*/', 'NODE_USE_ENV_PROXY': 'true',
+            'PERL_LWP_ENV_PROXY': 'counterfoil', 'MOJO_PROXY': 'counterfoil'}
 LOOPBACK_ENTRIES = {'localhost', '127.0.0.1', '::1', '0.0.0.0', '127.0.0.0/8'}  # the run adds them to NO_PROXY
 AT_START: dict[bytes, bytes] = vars(os.environ)['_data'].copy()
 users: dict[str, str] = {}  # the user's value of each proxy variable that the run has set

@@ -87,12 +87,12 @@ static const struct {
 				     "To protect it, set that proxy only in HTTPS_PROXY and "
 				     "HTTP_PROXY, before you start the run",
 				     "own_proxy"},
-	[REPORT_DIRECT_NO_PROXY] = {"direct", "it ignores the proxy or lost its start-up hook",
-				    NEXT_TEXT,
-				    "To protect it, make it use HTTPS_PROXY, or append to "
-				    "NODE_OPTIONS and PYTHONPATH instead of replacing them. "
-				    "For other runtimes, see docs/reference/programs.md",
-				    "no_proxy"},
+	[REPORT_DIRECT_NO_PROXY] =
+		{"direct", "it ignores the proxy or lost its start-up hook", NEXT_TEXT,
+		 "To protect it, make it use HTTPS_PROXY, or append to "
+		 "NODE_OPTIONS, PYTHONPATH and JAVA_TOOL_OPTIONS instead of "
+		 "replacing them. For other runtimes, see docs/reference/programs.md",
+		 "no_proxy"},
 	[REPORT_NOT_SENT] = {"not_sent", "was never sent", NEXT_TEXT,
 			     "It is safe to send it again"},
 	[REPORT_UNAPPROVED] = {"awaiting_approval", "awaits approval", NEXT_SHOW, "See"},

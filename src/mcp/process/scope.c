@@ -12,6 +12,7 @@
 #include "core/rules/mask.h"
 #include "gate/caller/names.h"
 #include "proxy/egress.h"
+#include "proxy/process/java.h"
 
 #include <fnmatch.h>
 #include <libgen.h>
@@ -69,6 +70,7 @@ static bool is_run_variable(const char *variable)
 	       str_starts_with(str_from(variable), STR("COUNTERFOIL_DATA=")) ||
 	       str_starts_with(str_from(variable), STR("auto_proxy=" BROWSER_SCRIPT_START)) ||
 	       strcmp(variable, "NODE_USE_ENV_PROXY=true") == 0 ||
+	       str_ends_with(str_from(variable), STR("_PROXY=" SWITCH_VALUE)) ||
 	       (fnmatch("NO_PROXY=*", variable, 0) == 0 && getenv(SAVED "NO_PROXY")) ||
 	       (fnmatch("no_proxy=*", variable, 0) == 0 && getenv(SAVED "no_proxy"));
 }
@@ -104,6 +106,13 @@ void mcp_scope_undo_run(const char *variable, struct buf *out)
 	struct str text = str_from(variable), name = str_cut(text, str_find(text, '='));
 	struct str value = str_from_index(text, name.len + 1), own = value;
 
+	if (str_equal(name, STR(JAVA_VARIABLE)) && str_contains(value, STR(JAVA_FIRST))) {
+		if (!str_starts_with(value, STR(JAVA_FIRST)) ||
+		    !str_ends_with(value, STR(JAVA_LAST)))
+			buf_append_str(out, STR(JAVA_VARIABLE "="));
+		java_write_users_options(value, out);
+		return;
+	}
 	if (is_run_variable(variable) || (str_starts_with(name, STR(SAVED)) && !value.len))
 		return;
 	if (str_starts_with(name, STR(SAVED)))

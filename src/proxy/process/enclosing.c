@@ -8,6 +8,7 @@
 
 #include "attach/client.h"
 #include "config/version.h"
+#include "proxy/process/java.h"
 #include "proxy/process/procfs.h"
 #include "proxy/process/roots.h"
 
@@ -53,8 +54,9 @@ static void limit_waits(int fd)
 
 static bool is_offered(const char *variable)
 {
-	static const char *const users[] = {"COUNTERFOIL_SAVED_", "PATH=",	   "NO_PROXY=",
-					    "no_proxy=",	  "NODE_OPTIONS=", "PYTHONPATH="};
+	static const char *const users[] = {
+		"COUNTERFOIL_SAVED_", "PATH=",	     "NO_PROXY=",	  "no_proxy=",
+		"NODE_OPTIONS=",      "PYTHONPATH=", "JAVA_TOOL_OPTIONS="};
 
 	for (char **inherited = environ; *inherited; inherited++) {
 		if (*inherited == variable)
@@ -78,6 +80,8 @@ static void describe(const struct environment *environment, struct buf *out)
 	for (char **variable = environment->variables; *variable; variable++) {
 		if (is_offered(*variable))
 			buf_append(out, *variable, strlen(*variable) + 1);
+		else if (str_starts_with(str_from(*variable), STR(JAVA_VARIABLE "=")))
+			buf_printf(out, JAVA_VARIABLE "=%s%c", strstr(*variable, JAVA_FIRST), '\0');
 	}
 	if (environment->hooks.fd >= 0) {
 		buf_printf(out, "NODE_OPTIONS=--require %s", environment->hooks.node);
@@ -228,6 +232,8 @@ static void restore(const char *name, const char *value, char *const *command, b
 {
 	if (strcmp(name, "PYTHONPATH") == 0)
 		prepend(name, value, ':');
+	else if (strcmp(name, JAVA_VARIABLE) == 0 && sets_route)
+		prepend(name, value, ' ');
 	else if (strcmp(name, "NODE_OPTIONS") == 0 && !limits_node(command))
 		prepend(name, value, ' ');
 	else if (strcmp(name, "NODE_OPTIONS") != 0 && !environment_is_set(name) &&

@@ -7,6 +7,8 @@
 #include "proxy/process/environment.h"
 
 #include "proxy/egress.h"
+#include "proxy/process/java.h"
+#include "proxy/process/java_roots.h"
 #include "proxy/process/roots.h"
 
 #include <errno.h>
@@ -19,7 +21,7 @@
 #define USUAL_FILE "ca"
 #define PROGRAM	   "counterfoil"
 
-enum { ENVIRONMENT_MEMORY = 8 * 1024 * 1024, ADDED_MAX = 2 * ROOTS_VARIABLES + 32 };
+enum { ENVIRONMENT_MEMORY = 8 * 1024 * 1024, ADDED_MAX = 2 * ROOTS_VARIABLES + 40 };
 
 static bool put(struct environment *environment, const char *name, struct str value)
 {
@@ -176,6 +178,58 @@ static bool put_wget(struct environment *environment)
 	return is_done && put(environment, "SYSTEM_WGETRC", path);
 }
 
+static bool write_java_roots(struct environment *environment, struct str ca_pem)
+{
+	struct buf store;
+	bool is_done;
+
+	buf_init(&store, ROOTS_MAX);
+	buf_append_str(&environment->java_roots, ca_pem);
+	java_roots_write(buf_str(&environment->java_roots), &store);
+	is_done = !store.is_spoiled &&
+		  run_files_rewrite(&environment->files, environment->java_fd, buf_str(&store));
+	buf_fini(&store);
+	return is_done;
+}
+
+/* A trust store that the run cannot read stays in use, so that the other hosts keep working. */
+static bool put_java(struct environment *environment, const struct run_shared *shared,
+		     struct str ca_pem)
+{
+	const char *path = NULL;
+	struct buf options;
+	bool is_done;
+
+	buf_init(&environment->java_roots, ROOTS_MAX);
+	if (java_roots_add(&environment->java_roots)) {
+		path = arena_printf(&environment->mem, "%s/java.jks", environment->files.directory)
+			       .at;
+		environment->java_fd = run_files_add(&environment->files, path, 0644);
+		if (environment->java_fd < 0 || !write_java_roots(environment, ca_pem))
+			return false;
+	}
+	buf_init(&options, ENVIRONMENT_MEMORY);
+	java_write_users_options(str_from(getenv(JAVA_VARIABLE)), &options);
+	buf_append_str(&options, options.len ? STR(" ") : STR(""));
+	java_write_options(shared, path, &options);
+	is_done = !options.is_spoiled && put(environment, JAVA_VARIABLE, buf_str(&options));
+	buf_fini(&options);
+	return is_done;
+}
+
+/* These clients use the proxy variables only on request. */
+static bool put_perl(struct environment *environment)
+{
+	static const char *const names[] = {"PERL_LWP_ENV_PROXY", "MOJO_PROXY"};
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		if ((!environment_is_set(names[i]) || strcmp(getenv(names[i]), "0") == 0) &&
+		    !put(environment, names[i], STR(SWITCH_VALUE)))
+			return false;
+	}
+	return true;
+}
+
 /* A run without hosts is meant to list them, so it has to see every connection. */
 static bool exempts_target(struct str entry, const struct run_shared *shared)
 {
@@ -253,7 +307,7 @@ static bool put_proxy(struct environment *environment, const struct run_shared *
 	if (!getenv("NODE_USE_ENV_PROXY") && !put(environment, "NODE_USE_ENV_PROXY", STR("true")))
 		return false;
 	return put_no_proxy(environment, "NO_PROXY", "no_proxy", shared) &&
-	       put_no_proxy(environment, "no_proxy", "NO_PROXY", shared) &&
+	       put_no_proxy(environment, "no_proxy", "NO_PROXY", shared) && put_perl(environment) &&
 	       put_browser_route(environment, &shared->egress);
 }
 
@@ -393,7 +447,8 @@ bool environment_build(struct environment *environment, const struct proxy_liste
 
 	while (environ[count])
 		count++;
-	*environment = (struct environment){.count = count, .hooks = {.fd = -1, .pid = pid}};
+	*environment = (struct environment){
+		.count = count, .java_fd = -1, .hooks = {.fd = -1, .pid = pid}};
 	arena_init(&environment->mem, ENVIRONMENT_MEMORY);
 	errno = ENOMEM;
 	environment->variables =
@@ -408,7 +463,7 @@ bool environment_build(struct environment *environment, const struct proxy_liste
 			: put(environment, "COUNTERFOIL_DATA", str_from(data))) &&
 	       put_path(environment) && put_hooks(environment, listener, ca_pem) &&
 	       make_directory(environment, shared->id) && put_roots(environment, ca_pem) &&
-	       put_wget(environment);
+	       put_wget(environment) && put_java(environment, shared, ca_pem);
 }
 
 /* Their listeners refuse the named hosts. Their CA files stay while this descendant lives. */
@@ -456,6 +511,8 @@ void environment_add_ca(struct environment *environment, struct str ca_pem)
 {
 	run_files_append(&environment->files, STR(".pem"), ca_pem);
 	git_roots_renew(&environment->git);
+	if (environment->java_fd >= 0)
+		write_java_roots(environment, ca_pem);
 }
 
 bool environment_exempts(const struct environment *environment, const struct host *host)
@@ -478,5 +535,6 @@ void environment_fini(struct environment *environment)
 	if (environment->hooks.pipe[0] && !environment->hooks_error)
 		hooks_end(&environment->hooks);
 	run_files_close(&environment->files);
+	buf_fini(&environment->java_roots);
 	arena_fini(&environment->mem);
 }

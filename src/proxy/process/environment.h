@@ -12,6 +12,8 @@ struct environment {
 	size_t count;
 	struct run_files files;
 	struct git_roots git;
+	struct buf java_roots; /* in PEM */
+	int java_fd;	       /* their trust store, among `files`; or -1 */
 	struct hooks hooks;
 	int hooks_error; /* why they are not installed; or 0 */
 	struct arena mem;

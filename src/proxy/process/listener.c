@@ -3,11 +3,16 @@
  * socket of an intercepted one, and any other is relayed here. So model traffic neither loads the
  * gateway nor breaks when it restarts.
  *
+ * Java cannot send the secret, so the run's own processes need none.
+ *
  * A request head is only peeked at, which leaves the socket complete for the gateway.
  */
 #include "proxy/process/listener.h"
 
+#include "proxy/process/java.h"
+#include "proxy/process/procfs.h"
 #include "proxy/process/relay.h"
+#include "proxy/process/tcp_table.h"
 #include "proxy/process/tls_records.h"
 #include "proxy/process/tunnel.h"
 
@@ -36,6 +41,7 @@ enum {
 struct client {
 	struct proxy_listener *listener;
 	int fd;
+	bool has_secret;
 	struct proxy_request request;
 	char head[PROXY_HEAD_MAX];
 };
@@ -144,6 +150,8 @@ static void relay(struct client *client, enum report_kind direct)
 {
 	const struct link *link = client->listener->link;
 	char detail[HOST_TEXT_SIZE + 256], host[HOST_TEXT_SIZE];
+	const struct egress *egress = &link->shared->egress;
+	struct egress javas;
 	struct tunnel tunnel;
 	const char *why;
 	const struct relay_notice notice = {&link->shared->report, direct};
@@ -151,7 +159,9 @@ static void relay(struct client *client, enum report_kind direct)
 
 	if (!is_named)
 		contacts_add(&client->listener->contacts, &client->request.host);
-	why = tunnel_open(&tunnel, &client->request, &link->shared->egress, link->roots_path);
+	if (!client->has_secret)
+		egress = java_egress(egress, &client->request.host, &javas);
+	why = tunnel_open(&tunnel, &client->request, egress, link->roots_path);
 	/* A client would take a response to a plain request for the host's own. */
 	if (why && (is_named || !client->request.is_connect)) {
 		hang_up(client);
@@ -302,7 +312,8 @@ static void dispatch(struct client *client)
 
 	if (!target && client->listener->remote)
 		target = remote_find_wildcard(client->listener->remote, &client->request.host);
-	if (!has_secret(client))
+	client->has_secret = has_secret(client);
+	if (!client->has_secret && !procfs_descendant_has_socket(tcp_table_find_peer(client->fd)))
 		refuse(client, 407, "Send the credentials that are in this run's HTTPS_PROXY.");
 	else if (target && client->listener->link->has_ended && !client->request.is_connect)
 		hang_up(client); /* curl would exit 0 after a response */

@@ -31,6 +31,8 @@ sources += files(
   'environment.c',
   'git_roots.c',
   'hooks.c',
+  'java.c',
+  'java_roots.c',
   'link.c',
   'listener.c',
   'monitor.c',

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 enum { PATH_SIZE = 128, STAT_SIZE = 2048, LIST_SIZE = 8192, ANCESTORS_MAX = 64 };
+enum { DESCENDANTS_MAX = 4096, SEARCHES = 3 };
 enum { FIELD_NAME = 2, FIELD_PARENT = 4, FIELD_THREADS = 20, FIELD_CODE = 26, FIELD_ENV_END = 51 };
 
 struct str procfs_read(pid_t pid, const char *name, char *out, size_t size)
@@ -159,4 +160,39 @@ size_t procfs_descendants(struct process_status *out, size_t max)
 	for (size_t i = 0; i < count && count < max; i++)
 		count += list_of_process(&out[i], out + count, max - count);
 	return count;
+}
+
+static bool has_socket(pid_t pid, const char *wanted)
+{
+	DIR *descriptors = procfs_open_directory(pid, "fd");
+	const struct dirent *entry;
+	bool is_found = false;
+
+	if (!descriptors)
+		return false;
+	while (!is_found && (entry = readdir(descriptors))) {
+		char link[PATH_SIZE] = "";
+
+		is_found =
+			readlinkat(dirfd(descriptors), entry->d_name, link, sizeof(link) - 1) > 0 &&
+			strcmp(link, wanted) == 0;
+	}
+	closedir(descriptors);
+	return is_found;
+}
+
+/* A list of children may skip one while another exits. The newest are the likeliest clients. */
+bool procfs_descendant_has_socket(uint32_t inode)
+{
+	struct process_status found[DESCENDANTS_MAX];
+	char wanted[PATH_SIZE];
+
+	snprintf(wanted, sizeof(wanted), "socket:[%u]", inode);
+	for (int search = 0; inode && search < SEARCHES; search++) {
+		for (size_t i = procfs_descendants(found, DESCENDANTS_MAX); i-- > 0;) {
+			if (has_socket(found[i].pid, wanted))
+				return true;
+		}
+	}
+	return false;
 }

@@ -45,4 +45,7 @@ bool procfs_is_descendant(pid_t pid);
  */
 size_t procfs_descendants(struct process_status *out, size_t max);
 
+/* Whether one of those descendants holds this socket. */
+bool procfs_descendant_has_socket(uint32_t inode);
+
 #endif

@@ -8,6 +8,7 @@
 
 #include "base/ca_roots.h"
 #include "gate/caller/names.h"
+#include "proxy/process/java_roots.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -24,7 +25,7 @@ const char *const roots_variables[ROOTS_VARIABLES] = {
 	"SSL_CERT_FILE",     "CURL_CA_BUNDLE",	     "REQUESTS_CA_BUNDLE", "NODE_EXTRA_CA_CERTS",
 	"GIT_SSL_CAINFO",    "AWS_CA_BUNDLE",	     "PIP_CERT",	   "DENO_CERT",
 	"CARGO_HTTP_CAINFO", "HTTPLIB2_CA_CERTS",    "NIX_SSL_CERT_FILE",  "npm_config_cafile",
-	"NPM_CONFIG_CAFILE", "PERL_LWP_SSL_CA_FILE",
+	"NPM_CONFIG_CAFILE", "PERL_LWP_SSL_CA_FILE", "MOJO_CA_FILE",
 };
 
 void roots_export_perl(void)
@@ -65,7 +66,7 @@ static void add_blocks(struct str text, struct buf *out)
 	}
 }
 
-static void add_file(int directory, const char *path, struct buf *out)
+bool roots_read_file(int directory, const char *path, struct buf *out)
 {
 	int fd = openat(directory, path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 	struct stat status;
@@ -75,15 +76,25 @@ static void add_file(int directory, const char *path, struct buf *out)
 	if (fd < 0 && errno == EWOULDBLOCK) /* an outer run's lease; see git_roots.c */
 		fd = openat(directory, path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0)
-		return;
+		return false;
 	if (fstat(fd, &status) == 0 && S_ISREG(status.st_mode) && status.st_size < ROOTS_MAX)
-		bytes = malloc((size_t)status.st_size + 1);
+		bytes = buf_reserve(out, (size_t)status.st_size + 1);
 	if (bytes)
 		len = read(fd, bytes, (size_t)status.st_size);
 	if (len > 0)
-		add_blocks(str_of(bytes, (size_t)len), out);
-	free(bytes);
+		buf_commit(out, (size_t)len);
 	close(fd);
+	return len > 0;
+}
+
+static void add_file(int directory, const char *path, struct buf *out)
+{
+	struct buf file;
+
+	buf_init(&file, ROOTS_MAX);
+	if (roots_read_file(directory, path, &file))
+		add_blocks(buf_str(&file), out);
+	buf_fini(&file);
 }
 
 void roots_add_path(const char *path, struct buf *out)
@@ -169,9 +180,10 @@ bool roots_write_all(int fd, int64_t *out_digest)
 	for (size_t i = 0; i < ROOTS_VARIABLES; i++)
 		is_needed |= getenv(roots_variables[i]) != NULL;
 	*out_digest = 0;
-	if (!is_needed)
-		return true;
 	buf_init(&all, ROOTS_MAX);
+	java_roots_add_users(&all);
+	if (!is_needed && !all.len)
+		return true;
 	roots_add_usual(&all);
 	for (size_t i = 0; i < ROOTS_VARIABLES; i++)
 		roots_add_variable(roots_variables[i], &all);

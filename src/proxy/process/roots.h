@@ -7,7 +7,7 @@
 
 #include <stdint.h>
 
-enum { ROOTS_MAX = 16 * 1024 * 1024, ROOTS_VARIABLES = 14 };
+enum { ROOTS_MAX = 16 * 1024 * 1024, ROOTS_VARIABLES = 15 };
 
 /* Each names a file of trusted certificates for some client. */
 extern const char *const roots_variables[ROOTS_VARIABLES];
@@ -17,6 +17,9 @@ extern const char *const roots_variables[ROOTS_VARIABLES];
  * the other, in this process. Call it before any thread starts.
  */
 void roots_export_perl(void);
+
+/* Appends a regular file's bytes. False: it is empty, or cannot be read. */
+bool roots_read_file(int directory, const char *path, struct buf *out);
 
 /* Appends the certificates of a file or a directory. `path` may be NULL. */
 void roots_add_path(const char *path, struct buf *out);

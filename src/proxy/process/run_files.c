@@ -100,6 +100,21 @@ void run_files_append(const struct run_files *files, struct str suffix, struct s
 	}
 }
 
+bool run_files_rewrite(const struct run_files *files, int fd, struct str contents)
+{
+	const struct run_file *file = files->files;
+	bool is_in_use = lseek(fd, 0, SEEK_END) > 0, is_done;
+
+	while (file->fd != fd)
+		file++;
+	if (is_in_use)
+		restore_file(file);
+	is_done = lseek(fd, 0, SEEK_SET) == 0 && roots_write(fd, contents);
+	if (is_in_use && is_done)
+		restore_file(file);
+	return is_done;
+}
+
 void run_files_restore(struct run_files *files)
 {
 	int lock = create_locked(files->directory);

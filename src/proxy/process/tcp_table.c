@@ -5,6 +5,8 @@
 #include <linux/netlink.h>
 #include <linux/sock_diag.h>
 #include <linux/tcp.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -72,18 +74,21 @@ static bool read_part(int fd, void (*visit)(void *, const struct tcp_socket *), 
 	return len >= sizeof(entry);
 }
 
-void tcp_table_read(int family, void (*visit)(void *context, const struct tcp_socket *socket),
-		    void *context)
+/* With `id`, the kernel looks up that one socket. */
+static void query(int family, const struct inet_diag_sockid *id,
+		  void (*visit)(void *, const struct tcp_socket *), void *context)
 {
 	const struct {
 		struct nlmsghdr header;
 		struct inet_diag_req_v2 query;
 	} request = {
-		{sizeof(request), SOCK_DIAG_BY_FAMILY, NLM_F_REQUEST | NLM_F_DUMP, 0, 0},
+		{sizeof(request), SOCK_DIAG_BY_FAMILY,
+		 id ? NLM_F_REQUEST : NLM_F_REQUEST | NLM_F_DUMP, 0, 0},
 		{.sdiag_family = (uint8_t)family,
 		 .sdiag_protocol = IPPROTO_TCP,
 		 .idiag_ext = 1 << (INET_DIAG_INFO - 1),
-		 .idiag_states = STATES & ~(1U << STATE_TIME_WAIT)},
+		 .idiag_states = STATES & ~(1U << STATE_TIME_WAIT),
+		 .id = id ? *id : (struct inet_diag_sockid){0}},
 	};
 	int fd = socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
 	bool has_more = fd >= 0 && send(fd, &request, sizeof(request), 0) > 0;
@@ -92,4 +97,56 @@ void tcp_table_read(int family, void (*visit)(void *context, const struct tcp_so
 		has_more = read_part(fd, visit, context);
 	if (fd >= 0)
 		close(fd);
+}
+
+void tcp_table_read(int family, void (*visit)(void *context, const struct tcp_socket *socket),
+		    void *context)
+{
+	query(family, NULL, visit, context);
+}
+
+/* Without such a connection, the kernel may return a socket that listens. */
+static void take_inode(void *inode, const struct tcp_socket *socket)
+{
+	*(uint32_t *)inode = socket->port ? socket->inode : 0;
+}
+
+/* For kernels without sock_diag, such as gVisor. An IPv6 socket has mapped addresses. */
+static uint32_t find_in_file(const char *path, const char *prefix,
+			     const struct inet_diag_sockid *id)
+{
+	FILE *table = fopen(path, "re");
+	char wanted[128], line[256], inode[16] = "0";
+
+	if (!table)
+		return 0;
+	snprintf(wanted, sizeof(wanted), " %s%08X:%04X %s%08X:%04X 01 ", prefix, id->idiag_src[0],
+		 ntohs(id->idiag_sport), prefix, id->idiag_dst[0], ntohs(id->idiag_dport));
+	while (fgets(line, sizeof(line), table)) {
+		if (strstr(line, wanted) &&
+		    sscanf(line, "%*s %*s %*s %*s %*s %*s %*s %*s %*s %15s", inode) == 1)
+			break;
+	}
+	fclose(table);
+	return (uint32_t)strtoul(inode, NULL, 10);
+}
+
+uint32_t tcp_table_find_peer(int fd)
+{
+	struct sockaddr_in own = {0}, peer = {0};
+	struct inet_diag_sockid id;
+	uint32_t inode = 0;
+
+	if (getsockname(fd, (struct sockaddr *)&own, &(socklen_t){sizeof(own)}) != 0 ||
+	    getpeername(fd, (struct sockaddr *)&peer, &(socklen_t){sizeof(peer)}) != 0)
+		return 0;
+	id = (struct inet_diag_sockid){.idiag_sport = peer.sin_port,
+				       .idiag_dport = own.sin_port,
+				       .idiag_src = {peer.sin_addr.s_addr},
+				       .idiag_dst = {own.sin_addr.s_addr},
+				       .idiag_cookie = {INET_DIAG_NOCOOKIE, INET_DIAG_NOCOOKIE}};
+	query(AF_INET, &id, take_inode, &inode);
+	if (!inode)
+		inode = find_in_file("/proc/net/tcp", "", &id);
+	return inode ? inode : find_in_file("/proc/net/tcp6", "0000000000000000FFFF0000", &id);
 }

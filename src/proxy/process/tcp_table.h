@@ -16,4 +16,7 @@ struct tcp_socket {
 void tcp_table_read(int family, void (*visit)(void *context, const struct tcp_socket *socket),
 		    void *context);
 
+/* The inode of the socket at the other end of a local IPv4 connection; 0 if it is unknown. */
+uint32_t tcp_table_find_peer(int fd);
+
 #endif
