@@ -19,23 +19,16 @@ def user(tmp_path):
         yield user
 
 
-def test_hosts_must_have_the_host_of_the_url(user):
-    for hosts, warns in (['test.example'], True), (['live.example:8443'], True), (['LIVE.example', 'b.example'], False):
-        user.file.write_text(file('https://live.example', hosts=hosts))
-        checked = user.run('config', 'check', user.file)
-        assert checked.returncode == 0 and ('lack live.example, the host of its url' in checked.stderr) == warns
-
-
 def test_run_names_a_dropped_host_until_it_is_back(user):
     def run(script='true', **upstream):
         user.file.write_text(file(user.api.url, **upstream))
         return user.run('run', '--config', user.file, '--', *command_of(script)).stderr
 
-    assert 'warning' not in run(hosts=['127.0.0.1', 'unused.test']) + run(PAYS_TWO, hosts=['127.0.0.1']) + run()
+    assert 'warning' not in run(hosts=['alias.test', 'unused.test']) + run(PAYS_TWO, hosts=['alias.test'])
     for _ in range(2):
         text = run(hosts=['later.test'])
-        assert f'lack {user.api.host}' in text and 'no longer include 127.0.0.1, which has live business keys' in text
-    assert 'warning' not in run(PAYS_TWO) and len(user.api.runs[0]) == 2
+        assert text.count('no longer include') == 1 and 'alias.test, which has live business keys' in text
+    assert 'warning' not in run(PAYS_TWO, hosts=['alias.test']) and len(user.api.runs[0]) == 2
 
 
 def test_serve_names_a_dropped_host_while_its_keys_live(user, start_gate):

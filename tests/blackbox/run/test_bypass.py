@@ -98,7 +98,7 @@ def test_hook_that_another_sitecustomize_hides_is_reported(shell, gate, ports):
 @pytest.mark.slow
 def test_other_connections_are_not_reported(shell, gate, ports):
     """A database, a proxy, a port check, two other names and an unrelated process. A real bypass follows them."""
-    named = [word for port in ports[1:] for word in ('--host', f'localhost:{port}')]
+    named = [word for port in (ports[1], *ports[4:]) for word in ('--host', f'localhost:{port}')]
     last = f'{{ echo; until test -e go; do sleep 0.02; done; {python("localhost", ports[5], "-IS")}; }}'
     process = start_all(shell, ('--data', gate.data, '--host', 'localhost', *named), [
         python('localhost', ports[0], '-IS'), python('localhost', ports[1], '-IS', data=''),
@@ -123,7 +123,7 @@ def test_hooks_reasons_are_reported(shell):
     assert http2.startswith('localhost:2: ') and 'HTTP/2' in http2
 
 
-@pytest.mark.parametrize('named, other', [('api.test', 'localhost'), ('localhost:1', '127.0.0.1')])
+@pytest.mark.parametrize('named, other', [('api.test', 'localhost'), ('localhost', '127.0.0.1')])
 def test_closed_loopback_port_refuses_the_connection(shell, named, other):
     """curl --retry-connrefused depends on that. Both spellings keep the user's entries."""
     run = shell.open('--host', named, env={'NO_PROXY': 'own.test'})

@@ -6,6 +6,7 @@ import pathlib
 import socket
 import ssl
 import subprocess
+import sys
 import threading
 
 import pytest
@@ -27,8 +28,8 @@ def test_only_named_hosts_are_intercepted(shell, api, certs):
     """Names match in any case, and a port narrows a host. Other hosts show their own certificate."""
     other_port = type(api)(tls=certs.server())
     run = shell.open('--host', f'LocalHost.:{api.port}')
-    assert issuer(run, 'localhost', api.port) == issuer(run, 'LOCALHOST', api.port) == run.id
-    assert issuer(run, '127.0.0.1', api.port) == issuer(run, 'localhost', other_port.port) == 'Test CA'
+    assert {issuer(run, name, api.port) for name in ('localhost', 'LOCALHOST', '127.0.0.1')} == {run.id}
+    assert issuer(run, '127.0.0.1', other_port.port) == issuer(run, 'localhost', other_port.port) == 'Test CA'
     assert run.curl(*PROXIED, '-d', 'a=1', other_port.url + '/x')[0] == 201
     assert run.end().endswith('no request was intercepted')
     run = shell.open('--host', '127.0.0.1')
@@ -137,6 +138,21 @@ def test_listener_needs_the_secret_of_its_own_run(shell, plain):
     assert plain.connections == 0
 
 
+def test_only_the_runs_own_processes_need_no_secret(shell, plain):
+    """Over IPv4 and from an IPv6 socket, also as an orphan. Another run's process is refused."""
+    other = shell.open('--host', 'localhost')
+    script = f"""import os, socket
+if os.fork():
+    os._exit(0)
+for port in int(os.environ['HTTPS_PROXY'].rpartition(':')[2]), {other.port}:
+    for address in '127.0.0.1', '::ffff:127.0.0.1':
+        with socket.create_connection((address, port)) as sock:
+            sock.sendall(b'GET {plain.url}/ HTTP/1.1\\r\\nHost: a\\r\\n\\r\\n')
+            print(sock.recv(12)[9:].decode())"""
+    ran = shell.under(('--host', 'localhost'), ('sh', '-c', '"$0" -IS -c "$1" | cat', sys.executable, script))
+    assert ran.stdout.split() == ['200', '200', '407', '407'] and len(plain.seen()) == 2
+
+
 def test_malformed_requests_and_handshakes_get_an_error(shell, api):
     """None of them waits for a timeout, and the run goes on."""
     run = shell.open('--host', 'localhost')
@@ -168,8 +184,8 @@ def test_head_may_arrive_in_pieces_and_with_early_data(shell, plain):
 
 def test_host_header_must_name_the_tunnel(shell, api):
     """Another name or port is rejected before anything is sent, even if it is intercepted too."""
-    run = shell.open('--host', 'localhost', '--host', '127.0.0.1')
-    for host in (f'127.0.0.1:{api.port}', 'localhost:1', 'other.test'):
+    run = shell.open('--host', 'localhost', '--host', '127.0.0.2')
+    for host in (f'127.0.0.2:{api.port}', 'localhost:1', 'other.test'):
         status, body = run.curl('-H', f'Host: {host}', '-d', 'a=1', api.url + '/x')
         assert status == 421 and 'Host header differs' in body
     assert run.curl('-H', f'Host: LOCALHOST:{api.port}', '-d', 'a=1', api.url + '/x')[0] == 201
@@ -186,7 +202,7 @@ def test_request_and_links_are_not_rewritten(shell, api):
 
 @pytest.mark.parametrize('hosts, permitted', [
     (['localhost'], ['DNS:localhost', 'Excluded:', 'IP:0.0.0.0/0.0.0.0', 'IP:0:0:0:0:0:0:0:0/0:0:0:0:0:0:0:0']),
-    (['127.0.0.1', '[::1]:8443'], ['IP:127.0.0.1/255.255.255.255', 'IP:0:0:0:0:0:0:0:1/' + ':'.join(['FFFF'] * 8),
+    (['127.0.0.1', '[::2]:8443'], ['IP:127.0.0.1/255.255.255.255', 'IP:0:0:0:0:0:0:0:2/' + ':'.join(['FFFF'] * 8),
                                    'DNS:invalid']),
 ])
 def test_ca_is_new_and_constrained(shell, api, hosts, permitted):

@@ -117,14 +117,14 @@ def test_long_run_is_unaffected_by_many_short_ones(shell, api):
     assert run.curl(*WRITE, api.url + '/x')[0] == 201
 
 
-def test_run_outlives_its_gateway(shell, api):
+def test_run_outlives_its_gateway(shell, api, plain):
     """Tunnels stay open, the next request restarts the gateway, and the interrupted write is not sent again."""
     run = shell.open(*protect(shell, api))
     hold, tunnelled = Hold(), Hold()
     api.plan('/x', held(hold))
-    api.plan('/model', held(tunnelled))
+    plain.plan('/model', held(tunnelled))
     clients = [run.curl('--noproxy', '', *WRITE, url, wait=False)
-               for url in (api.url + '/x', f'https://127.0.0.1:{api.port}/model')]
+               for url in (api.url + '/x', plain.url + '/model')]
     hold.wait_entered()
     tunnelled.wait_entered()
     shell.stop_gateway(signal.SIGKILL)

@@ -293,7 +293,7 @@ static void an_upstream_is_needed(void **state)
 	} cases[] = {
 		{"data: a", {1, 1, "the upstream named default is missing", "--upstream"}},
 		{"log: {}", {1, 1, "the upstream named default is missing", NULL}},
-		{"data: a\nupstreams:\n  b: {url: http://a, hosts: []}",
+		{"data: a\nupstreams:\n  b: {url: http://a, hosts: [], credential: c}",
 		 {3, 3, "default is missing", NULL}},
 		{"upstreams: {default: {}}", {1, 13, "default has no url", NULL}},
 		{"upstreams: {default: ~}", {1, 13, "default has no url", NULL}},
