@@ -2,6 +2,7 @@
 //
 // HTTP connections to the named hosts go to the run's listener, and trust the run's CA. The program sees its user's
 // NODE_OPTIONS, PYTHONPATH and proxy variables, so its other connections keep their route. Its children get the run's.
+// After the run, connections to its hosts are refused.
 //
 // Every Node.js process loads this file. So it prints nothing, loads no module that the program does not need, requires
 // no other file, and uses only syntax that Node.js 10 can parse.
@@ -57,7 +58,6 @@ if (runs.length && !process[INSTALLED]) {
 }
 
 function install() {
-  const live = runs.find(isLive);
   const isWorker = process.abort.disabled;
   const parents = isWorker && quietly(() => require('worker_threads').getEnvironmentData(__filename));
 
@@ -66,10 +66,9 @@ function install() {
   if (!parents) for (const name of Object.getOwnPropertyNames(process.env)) inherited[name] = process.env[name];
   if (process.execArgv[0] === `--require=${__filename}`) process.execArgv.shift();
   removeHooks(process.env);
-  if (live === runs[0]) hideVariables(parents ? {} : process.env);
+  if (isListening(runs[0])) hideVariables(parents ? {} : process.env);
   else restoreVariables(process.env);
   if (globalThis[DISPATCHER]) quietly(renewEnvironmentAgents);
-  if (!live) return;
   if ((process.moduleLoadList || []).includes('NativeModule child_process')) quietly(patchSpawnBinding);
   whenLoaded({
     net: patchNet, tls: patchTls, child_process: patchChildProcess, worker_threads: patchWorker,
@@ -170,6 +169,13 @@ function isLive(run) {
   }
 }
 
+// After its command, a run still tunnels other hosts for leftover processes, and then deletes its directory. A run that
+// was killed leaves its pipe too.
+function isListening(run) {
+  const exists = (path) => quietly(() => fs.existsSync(path));
+  return isLive(run) || (exists(run.pipe.replace(/[^/]*$/, 'counterfoil-run-$&')) && !exists(run.pipe));
+}
+
 function canonicalName(host) {
   const name = String(host || 'localhost').toLowerCase().replace(/^\[|\]$|\.$/g, '');
   if (!name.includes(':')) return name;
@@ -189,7 +195,7 @@ function runNaming(name, port, isHttp, among = runs) {
   const exact = `${name}:${port}`;
   const names = (run) => run.hosts.has(exact) || (isHttp && run.hosts.has(`${name}:0`)) || run.suffixes.some((each) => exact.endsWith(each));
   among.forEach(readUpdates);
-  return among.find((run) => names(run) && isLive(run));
+  return among.find(names);
 }
 
 // Without `naming`, the line is a contact, for the innermost live run.
@@ -266,6 +272,7 @@ function writeIfAllowed(socket, write, route, among = runs) {
     reportBypass(route, 'address');
     return write();
   }
+  if (!isLive(run)) return socket.destroy(endedRefusal(route.name, route.port));
   return ask(socket, { ...route, run }, 'direct', () => true, (status) => {
     if (status !== '200' || socket.destroyed) socket.destroy(refusal(route.name, route.port));
     else writeIfAllowed(socket, write, route, among.filter((each) => each !== run));
@@ -295,6 +302,12 @@ function refusal(address, port) {
     { errno: -111, code: 'ECONNREFUSED', syscall: 'connect', address, port: Number(port) });
 }
 
+function endedRefusal(name, port) {
+  const error = refusal(name, port);
+  error.message += ' (counterfoil run: the run has ended; start the program under a new one)';
+  return error;
+}
+
 function patchNet(net) {
   connectDirectly = net.Socket.prototype.connect;
   net.Socket.prototype.connect = function (...given) {
@@ -303,14 +316,18 @@ function patchNet(net) {
     const listener = options && listenerAt(options.host, options.port);
     const found = options && (ROUTE in options ? options[ROUTE] : quietly(() => findRoute(options)));
     const route = found && !found.bypass && found;
+    const fail = (error) => {
+      const lookup = (name, hints, done) => process.nextTick(done, error);
+      return connectDirectly.call(this, { ...options, host: 'localhost', lookup }, ...callbackOf(args));
+    };
 
     tunnels.delete(this);
     if (watched.delete(this)) delete this._writeGeneric;
+    if (found && !isLive(found.run)) return fail(endedRefusal(found.name, found.port));
     if (options && !route) quietly(() => watchDirect(this, options, found));
-    if (listener && seesListener && !isLive(listener)) { // another user may have its port by now
-      const lookup = (name, hints, done) => process.nextTick(done, refusal(LOOPBACK, listener.port));
+    if (listener && seesListener && !isListening(listener)) { // another user may have its port by now
       restoreVariables(process.env);
-      return connectDirectly.call(this, { ...options, host: 'localhost', lookup }, ...callbackOf(args));
+      return fail(refusal(LOOPBACK, listener.port));
     }
     if (!route) return connectDirectly.apply(this, given);
     tunnels.set(this, route);
@@ -432,6 +449,8 @@ function writeToProxy(socket, write, pieces) {
   const request = readProxyRequest(pieces);
   const run = request && (request.isTunnel ? request.run : runs.find(isLive));
 
+  if (request && request.run && !isLive(request.run)) return socket.destroy(endedRefusal(request.name, request.port));
+  if (!(request && request.isTunnel) && !runs.some(isLive)) takeWrite(socket, writeToProxy);
   if (run && request.isTunnel) tunnels.set(socket, { run });
   else if (request && request.isTunnel) report(request.target);
   if (!run || listenerAt(socket.remoteAddress, socket.remotePort)) return write();
@@ -458,7 +477,7 @@ function readProxyRequest([{ chunk }]) {
 
   const name = canonicalName(match[2]);
   const port = match[3] || (match[1] === 'http' ? 80 : 443);
-  return { run: runNaming(name, port, true), target: authority(name, port), isTunnel: !match[1] };
+  return { run: runNaming(name, port, true), name, port, target: authority(name, port), isTunnel: !match[1] };
 }
 
 // Exchanges the socket's unused connection for one to the listener. A second connect() would repeat its events.
@@ -635,7 +654,7 @@ function hideVariables(env) {
 
 function restoreAfterRun() {
   const timer = setInterval(() => {
-    if (isLive(runs[0])) return;
+    if (isListening(runs[0])) return;
     clearInterval(timer);
     restoreVariables(process.env);
     quietly(renewEnvironmentAgents);
@@ -701,7 +720,7 @@ function childEnvironment(given, words) {
   const env = {};
   for (const name in given) if (given[name] !== undefined) env[name] = String(given[name]);
 
-  if (isLive(runs[0])) addProxy(env);
+  if (isListening(runs[0])) addProxy(env);
   else restoreVariables(env);
   return addHooks(env, words);
 }
@@ -712,7 +731,6 @@ function addHooks(env, words) {
   };
 
   removeHooks(env);
-  if (!runs.some(isLive)) return env;
   if (!('COUNTERFOIL_HOOK' in env)) env.COUNTERFOIL_HOOK = description;
   prepend('PYTHONPATH', PYTHON_HOOK, ':');
   // Under its permission model, Node.js does not start unless it may read this file. A shell's command cannot be told.
@@ -831,7 +849,7 @@ function patchSpawnBinding() {
 function patchWorker(threads) {
   changeArguments(threads, 'Worker', (file, options) => {
     if (options.env && typeof options.env === 'object') return [file, { ...options, env: addHooks({ ...options.env }, []) }];
-    if (!Array.isArray(options.execArgv) || !runs.some(isLive)) return undefined;
+    if (!Array.isArray(options.execArgv)) return undefined;
     return [file, { ...options, execArgv: [`--require=${__filename}`, ...options.execArgv] }];
   });
   threads.setEnvironmentData(__filename, inherited);

@@ -1,8 +1,9 @@
 """The start-up hook of `counterfoil run` for Python. src/proxy/process/hooks.h describes what it reads.
 
 A socket that connects to a named host gets a tunnel through the run's listener instead, and a TLS context that
-verifies such a host also trusts the run's CA. Modules are patched when the program imports them, so that other
-programs do not pay for loading them. For the same reason, most imports are inside functions.
+verifies such a host also trusts the run's CA. After the run, such a socket is refused. Modules are patched when the
+program imports them, so that other programs do not pay for loading them. For the same reason, most imports are inside
+functions.
 """
 from __future__ import annotations
 
@@ -71,11 +72,10 @@ def install() -> None:
     runs.extend(Run(entry) for entry in DESCRIPTION.split(';'))
     hide_variables()
     restore_variables()
-    if any(run.is_live() for run in runs):
-        sys.meta_path.insert(0, Finder())
-        for name in PATCHES:
-            if name in sys.modules:
-                patch(name, sys.modules[name])
+    sys.meta_path.insert(0, Finder())
+    for name in PATCHES:
+        if name in sys.modules:
+            patch(name, sys.modules[name])
 
 
 install()

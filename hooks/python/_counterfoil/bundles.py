@@ -30,6 +30,7 @@ def patch_requests(sessions: Any) -> None:
             name = parts.scheme + '_proxy'
             run = find_run(name_of(parts.hostname), parts.port or (80 if parts.scheme == 'http' else 443), True)
             if run and not is_overridden(name, shown(name) or None):
+                run.require_live()
                 proxies = {parts.scheme: run.url, **proxies}
         return original(self, url, proxies, stream, verify, cert)
 

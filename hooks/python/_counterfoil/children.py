@@ -25,10 +25,9 @@ ENV_OF_FORK_EXEC = 5
 def child_environment(given: Any, command: Any = ()) -> dict[str, str]:
     """An MCP server, for example, is started with only a few variables."""
     env = {os.fsdecode(name): os.fsdecode(value) for name, value in given.items()}
-    if any(run.is_live() for run in runs):
-        add_hooks(env, command)
-        if env.setdefault('COUNTERFOIL_HOOK', DESCRIPTION) == DESCRIPTION and runs[0].is_live():
-            add_proxy(env)
+    add_hooks(env, command)
+    if env.setdefault('COUNTERFOIL_HOOK', DESCRIPTION) == DESCRIPTION and runs[0].is_listening():
+        add_proxy(env)
     return env
 
 

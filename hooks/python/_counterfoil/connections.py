@@ -91,6 +91,10 @@ def divert_from_proxy(sock: Any, origin: Origin | None) -> bool:
         if request:
             replace_proxy(connected, request)
 
+    is_plain = not origin or not (origin.line.startswith(b'CONNECT ') or find_run(origin.name, origin.port, True))
+    if is_plain and not any(run.is_live() for run in runs):  # a later request on it may be for a named host
+        defer(sock, move, True)
+        return False
     if origin and (origin.line or (origin.name, origin.port) not in users_proxies):
         return replace_proxy(sock, origin if origin.line else tunnelled(origin.name, origin.port))
     defer(sock, move)

@@ -60,6 +60,17 @@ class Run:
             return error.errno not in (errno.ENOENT, errno.ENXIO) and os.path.exists('/proc/%d' % self.pid)
         return True
 
+    def is_listening(self) -> bool:
+        """After its command, a run still tunnels other hosts, and then deletes its directory."""
+        parent, _, name = self.pipe.rpartition('/')
+        return self.is_live() or (posix.access('%s/counterfoil-run-%s' % (parent, name), os.F_OK)
+                                  and not posix.access(self.pipe, os.F_OK))  # a run that was killed leaves both
+
+    def require_live(self) -> None:
+        if not self.is_live():
+            import errno
+            raise OSError(errno.ECONNREFUSED, 'counterfoil run: the run has ended; start the program under a new one')
+
 
 class Address(str):
     """A resolved address that remembers its name. Other names may share the address."""
@@ -104,7 +115,7 @@ def is_named(name: str) -> bool:
 def find_run(name: str, port: int, is_http: bool = False) -> Run | None:
     may_be_http = is_http or port not in OTHER_TLS_PORTS
     for run in current_runs():
-        if (run.lists(name, port) or may_be_http and (name, 0) in run.hosts) and run.is_live():
+        if run.lists(name, port) or may_be_http and (name, 0) in run.hosts:
             return run
     return None
 

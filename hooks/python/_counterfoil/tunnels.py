@@ -19,9 +19,9 @@ before_tls: dict[int, Run] = {}  # the newest tunnels by inode, because a descri
 
 def open_listener(new: Any, run: Run, line: bytes, rest: bytes) -> bool:
     import binascii
+    run.require_live()
     connect_locally(new, run.port)
-    if not run.is_live():  # then the port may be another program's
-        return False
+    run.require_live()  # otherwise the port may be another program's
     credentials = binascii.b2a_base64(b'counterfoil:' + run.secret.encode(), newline=False)
     new.sendall(b'%s\r\nProxy-Authorization: Basic %s\r\n%s' % (line, credentials, rest))
     if line.startswith(b'CONNECT '):
@@ -36,7 +36,7 @@ def expect_tls(sock: Any, run: Run) -> None:
 
 
 def tunnel(sock: Any, name: str, port: int, addresses: Sequence[str] = (), checks_port: bool = False) -> bool:
-    """False without a live run. It blocks even a non-blocking socket: the listener responds without the upstream."""
+    """False if no run names it. It blocks even a non-blocking socket: the listener responds without the upstream."""
     import _socket
     run = find_run(name, port, True)
     fields = 'Counterfoil-Address: %s\r\n' % ','.join(addresses) if addresses else ''
@@ -44,9 +44,7 @@ def tunnel(sock: Any, name: str, port: int, addresses: Sequence[str] = (), check
 
     def prepare(new: Any) -> bool:
         assert run
-        if not open_listener(new, run, b'CONNECT %s HTTP/1.1' % authority(name, port).encode(),
-                             fields.encode() + b'\r\n'):
-            return False
+        open_listener(new, run, b'CONNECT %s HTTP/1.1' % authority(name, port).encode(), fields.encode() + b'\r\n')
         is_hurried = checks_port and sock.gettimeout() == 0
         if is_hurried:
             new.settimeout(CHECK_SECONDS)
@@ -68,12 +66,12 @@ def require_direct(name: str, port: int) -> None:
     import _socket
     line = b'CONNECT %s HTTP/1.1' % authority(name, port).encode()
     for run in runs:
-        if run.hosts & {(name, port), (name, 0)} and run.is_live():
+        if run.hosts & {(name, port), (name, 0)}:
             new = _socket.socket()
             try:
                 new.settimeout(TUNNEL_SECONDS)
-                if (open_listener(new, run, line, b'Counterfoil-Check: direct\r\n\r\n')
-                        and not read_head(new).startswith(b'HTTP/1.1 200 ')):
+                open_listener(new, run, line, b'Counterfoil-Check: direct\r\n\r\n')
+                if not read_head(new).startswith(b'HTTP/1.1 200 '):
                     raise refusal('let the system resolve ' + name)
             finally:
                 new.close()
@@ -91,7 +89,7 @@ def replace_proxy(sock: Any, origin: Origin) -> bool:
         report_contact(origin.name, origin.port)
         return False
     chosen = run or ([each for each in runs if each.is_live()] or runs)[0]
-    return chosen.is_live() and replace(
+    return bool(run or chosen.is_live()) and replace(
         sock, lambda new: open_listener(new, chosen, origin.line, b'Proxy-Authorization: '))
 
 

@@ -133,14 +133,14 @@ def hide_variables() -> None:
 
 def show_listener(_: Any) -> None:
     """The program could hand its user's proxy to this library in C, which would then bypass the listener."""
-    for name, value in users.items() if users_proxies and runs[0].is_live() else ():
+    for name, value in users.items() if users_proxies and runs[0].is_listening() else ():
         if shown(name) == value:
             show(name, inherited(name))
 
 
 def restore_variables() -> None:
-    """Once the run has ended, gives the user's values back to the real environment too."""
-    if runs[0].is_live():
+    """Once the run's listener has closed, gives the user's values back to the real environment too."""
+    if runs[0].is_listening():
         return
     values = {name: inherited(SAVED + name) for name, value in os.environ.items() if is_deleted_file(value)}
     values.update((name, value) for name, value in users.items()
@@ -157,7 +157,7 @@ def patch_urllib(request: Any) -> None:
     def prepare() -> None:
         restore_variables()
         for scheme in ('http', 'https'):
-            if 0 in outranked_ports(scheme) and runs[0].is_live():
+            if 0 in outranked_ports(scheme) and runs[0].is_listening():
                 show(scheme + '_proxy', inherited(scheme + '_proxy'))
 
     before(request, 'getproxies', prepare)

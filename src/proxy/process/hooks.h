@@ -22,7 +22,7 @@
  * Hosts. The port follows the last colon, and 0 stands for every port. NAME is in lower case,
  * without brackets or a final dot, and an address is as inet_ntop() writes it. A hook compares the
  * name that the client gave, in that form. There are no wildcards and no name is resolved. The
- * first live run that lists the host gets the connection, as `CONNECT host:port` with Basic
+ * first run that lists the host gets the connection, as `CONNECT host:port` with Basic
  * Proxy-Authorization. The tunnel may carry TLS or plain HTTP/1.1. With the header
  * `Counterfoil-Tunnel: silent`, the listener sends no response of its own, and closes on failure.
  *
@@ -40,7 +40,8 @@
  *
  * Liveness. A run is live while PIPE opens with O_WRONLY | O_NONBLOCK, because only the run reads
  * it. It holds its port for longer, so a hook checks both before it connects and before it sends
- * the secret. Without a live run, it connects directly.
+ * the secret. It refuses the hosts of a run that has ended. While the run's directory exists and
+ * PIPE does not, the listener still tunnels other hosts, so children keep the proxy variables.
  *
  * Contacts. A hook may write "SECRET NAME:PORT\n" to PIPE, once for each other host, with an IPv6
  * address in brackets. The run lists these hosts if it intercepted nothing. A third word,

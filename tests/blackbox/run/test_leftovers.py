@@ -56,6 +56,24 @@ def test_tunnels_last_until_the_last_descendant_exits(shell, leave, api, plain):
     wait_until_gone(run)
 
 
+@pytest.mark.parametrize('command', [
+    (sys.executable, '-c', """import subprocess, sys
+for url in sys.argv[1:]:
+    subprocess.run(['curl', '-sd', 'a', url], env={})
+    subprocess.run([sys.executable, '-c', f'import urllib.request as r; r.urlopen({url!r}, b"a")'], env={})"""),
+    ('node', '-e', """for (const url of process.argv.slice(1)) {
+        require('child_process').spawnSync('curl', ['-sd', 'a', url], {env: {}});
+        fetch(url, {method: 'POST'}).catch(() => {});
+    }"""),
+], ids=['python', 'node'])
+def test_children_of_a_leftover_reach_only_the_other_hosts(leave, plain, command):
+    run = leave()
+    run.end()
+    subprocess.run([*command, f'http://localhost:{plain.port}/named', plain.url + '/other'], env=run.env, check=True,
+                   capture_output=True, timeout=WAIT_SECONDS)
+    assert (plain.effects('/named'), plain.effects('/other')) == (0, 2)
+
+
 @pytest.mark.slow
 def test_new_run_among_the_leftovers_is_on_its_own(shell, leave, api):
     """It uses neither the ended run's proxy nor its task. SIGTERM ends the tunnelling."""

@@ -144,7 +144,7 @@ def test_raw_sockets_reach_a_named_port(shell, api, plain):
         return (await Promise.all(sockets.map(read))).map((text) => text.slice(0, 12));
     """, api=api.port, plain=plain.port) == ['HTTP/1.1 201'] * 3
     assert node.post(f'http://localhost:{plain.port}/3') == 201
-    assert {**carried(api), **carried(plain)} == {'/0': True, '/1': True, '/2': True, '/3': False}
+    assert {**carried(api), **carried(plain)} == {'/0': True, '/1': True, '/2': True, '/3': True}
 
 
 def test_trust_is_added_and_never_weakened(shell, api, certs):
@@ -249,10 +249,9 @@ def test_connection_that_names_its_host_too_late_is_reported(shell, api):
     assert carried(api) == {'/x': False} and any('address itself' in line for line in run.report)
 
 
-def test_own_address_cannot_bypass_a_host_with_actions(shell, api):
+def test_own_address_cannot_bypass_a_host_with_rules(shell, api):
     """With its own socket, or a third name in the Host header."""
-    run = shell.open(*shell.declare(upstreams={'api': {'url': api.url, 'hosts': ['localhost']}},
-                                    actions={'pay': {'upstream': 'api', 'route': 'POST /pay'}}))
+    run = shell.open(*shell.declare(undeclared='deny'), '--host', 'localhost')
     node = Agent(shell, run.env)
     assert node("return post(input.url, {socket: require('net').connect(input.port, '127.0.0.1')})",
                 url=api.url + '/pay', port=api.port) == 'ECONNREFUSED'
@@ -411,7 +410,7 @@ def test_children_and_workers_are_covered(shell, api):
 
 @pytest.mark.slow
 @pytest.mark.parametrize('ending', ['exit', 'kill'])
-def test_leftover_processes_connect_directly(shell, api, ending):
+def test_leftover_processes_are_refused_only_the_named_hosts(shell, api, ending):
     """Whether they started before or after the run ended. The next owner of its port gets no connection."""
     run = shell.open('--host', 'localhost')
     before = Agent(shell, run.env)
@@ -422,8 +421,12 @@ def test_leftover_processes_connect_directly(shell, api, ending):
         run.end()
     with socket.create_server(('127.0.0.1', run.port)) as successor:
         for name, node in (('before', before), ('after', Agent(shell, run.env))):
-            assert node.post(f'{api.url}/{name}') == node.fetch(f'{api.url}/{name}') == 201
-            node("require('child_process').execSync(`curl -sSf -d a ${input.url}`)", url=f'{api.url}/{name}/curl')
+            url = f'https://127.0.0.1:{api.port}/{name}'
+            assert node.post(api.url) == node.fetch(api.url) == 'ECONNREFUSED'
+            assert 'the run has ended' in node("""return String(require('child_process').spawnSync(
+                process.execPath, ['-e', input.post, input.url], {env: {}}).stderr)""", post=POST, url=api.url)
+            assert node.post(url) == node.fetch(url) == 201
+            node("require('child_process').execSync(`curl -sSf -d a ${input.url}`)", url=url + '/curl')
             node.end()
         assert not select.select([successor], [], [], 0)[0]
     assert carried(api) == dict.fromkeys(('/before', '/after', '/before/curl', '/after/curl'), False)
@@ -441,7 +444,9 @@ def test_clients_of_the_users_proxy_are_protected(shell, api, plain, user_proxy)
         assert node(VIA_PROXY, proxy=user_proxy.url, url=url) == 201
     node("require('child_process').execSync(`curl -sSf -d a ${input.url}`)", url=api.url + '/curl')
     run.end()
-    assert node(VIA_PROXY, proxy=user_proxy.url, url=api.url + '/after') == 201
+    for url in (api.url, f'http://localhost:{plain.port}'):
+        assert node(VIA_PROXY, proxy=user_proxy.url, url=url + '/after') == 'ECONNREFUSED'
+    assert node(VIA_PROXY, proxy=user_proxy.url, url=f'https://127.0.0.1:{api.port}/after') == 201
     assert carried(api) == {'/named': True, '/agent': True, '/curl': True, '/other': False, '/after': False}
     assert carried(plain) == {'/named': True, '/other': False}
     assert run.authorization not in ''.join(user_proxy.heads)

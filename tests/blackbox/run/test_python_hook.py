@@ -107,11 +107,11 @@ class World:
 
 @pytest.mark.parametrize('has_ports', [True, False])
 def test_connections_to_a_named_host_reach_the_gateway(world, has_ports):
-    """Another name for the same address does not. The clients trust only their own CA."""
+    """Without ports, another name for the same address does not. The clients trust only their own CA."""
     hosts = [f'localhost:{world.api.port}', f'localhost:{world.plain.port}'] if has_ports else ['localhost']
     world.run([word for host in hosts for word in ('--host', host)], WAYS)
-    assert world.paths(False) == {'/other-name', '/other-plain'}
-    assert len(world.paths(True)) == 13
+    assert world.paths(False) == (set() if has_ports else {'/other-name', '/other-plain'})
+    assert len(world.paths(True)) == (15 if has_ports else 13)
 
 
 @pytest.mark.slow
@@ -406,13 +406,17 @@ def test_malformed_description_is_ignored(world):
 
 
 @pytest.mark.parametrize('ending', ['exited', 'killed'])
-def test_process_left_behind_connects_directly(world, ending):
+def test_process_left_behind_is_refused_only_the_named_hosts(world, ending):
     """Also with a client from before the end, and if it starts later. The port's next owner gets nothing."""
     run = world.shell.open('--host', 'localhost')
     requests = """
-for url in (f'https://localhost:{TLS}/STAGE', f'http://localhost:{PLAIN}/STAGE-plain?query'):
+for url in (f'https://localhost:{TLS}/', f'http://localhost:{PLAIN}/'):
+    assert fails(OSError, urllib.request.urlopen, url, b'body')
+assert fails(ConnectionRefusedError, get, '/')
+assert fails(ConnectionRefusedError, ask, socket.create_connection(('localhost', PLAIN)), '/', PLAIN)
+for url in (f'https://127.0.0.1:{TLS}/STAGE', f'http://127.0.0.1:{PLAIN}/STAGE-plain?query'):
     urllib.request.urlopen(url, b'body').close()
-get('/STAGE-socket', context=ssl.create_default_context(cafile=bundle))
+get('/STAGE-socket', '127.0.0.1', context=ssl.create_default_context(cafile=bundle))
 """
     start = "bundle = os.environ['SSL_CERT_FILE']\n"
     script = start + """
