@@ -84,8 +84,9 @@ upstreams:
     # profile's, and null removes one.
     # profile: stripe
     # Hosts that `counterfoil run` and the proxy listener intercept and send to this
-    # upstream's url. A name without a port covers 443, 80 and the port of url. The default
-    # is the host of url.
+    # upstream's url. A name without a port covers 443, 80 and the port of url. The host of
+    # url is the default. It is also added to a list, unless the upstream has a stored
+    # credential or shares that host with another.
     # hosts: [api.example.com]
     # Accounts that may use this upstream and read its stored results. Others get 403. The
     # default is `all`, but this setting is required with a credential or
