@@ -189,7 +189,7 @@ static void convert_defaults(struct conversion *it)
 		else if (!node_at(key->value, "hosts"))
 			buf_printf(changes,
 				   "upstreams.%s: runs and the proxy listener intercept the host "
-				   "of its url. To prevent that, set hosts: [].\n",
+				   "of its url. To limit who may use it, set `accounts`.\n",
 				   name);
 	}
 	for (const struct node *key = first_key(it->root, "mcp_servers"); key; key = key->next)

@@ -65,7 +65,7 @@ def test_other_hosts_are_refused_by_name(start, api, other):
     proxy.settings['proxy']['tunnel'] = [admin, 'localhost']
     proxy.gate.reload(proxy.settings)
     proxy.gate.wait_log('reloaded')
-    for authority in address(other), f'localhost:{other.port}', address(api), admin, HOST + ':8443':
+    for authority in address(other), f'localhost:{other.port}', admin, HOST + ':8443':
         for response in agent.refusal(authority), proxy.get(f'http://{authority}/healthz', agent.lines):
             assert response.status == 403 and authority in response.body.decode()
     assert [proxy.get(path, agent.lines).status for path in ('/api/keys', '/.counterfoil/../metrics')] == [400, 404]
@@ -118,10 +118,18 @@ def test_connections_end_with_their_key_but_the_write_is_kept(start, api, other,
     assert bystander.request('GET', '/').status < 300
 
 
+def test_host_of_the_url_is_intercepted_in_every_spelling(start, api):
+    agent = start().agent()
+    for name in '127.0.0.1', 'localhost', '[::1]':
+        response = agent.tunnel(f'{name}:{api.port}').request('POST', '/bill?invoice=1')
+        assert response.json()['id'] == 'obj_1'
+    assert api.effects() == 1
+
+
 def test_reload_reaches_open_connections(start, api, other):
-    proxy = start(default={'hosts': [address(api)]}, tunnel=[address(other)])
+    proxy = start(default={'hosts': ['old.test']}, tunnel=[address(other)])
     agent = proxy.agent()
-    intercepted, relayed = agent.tunnel(address(api)), agent.tunnel(address(other))
+    intercepted, relayed = agent.tunnel('old.test:80'), agent.tunnel(address(other))
     del proxy.settings['proxy']['tunnel']
     proxy.settings['upstreams']['default']['hosts'] = [HOST]
     proxy.gate.reload(proxy.settings)
@@ -202,7 +210,7 @@ def test_address_is_announced(start):
 @pytest.mark.every_case
 @pytest.mark.parametrize(('options', 'message'), [
     ({'accounts': {'from': 'credential'}}, 'accounts: {from: key}'),
-    ({'default': {'hosts': []}}, 'no upstream has hosts'),
+    ({'default': {'hosts': [], 'credential': 'a', 'accounts': 'all'}}, 'no upstream has hosts'),
     ({'tunnel': ['a.*.test']}, 'is not a host'),
     ({'tunnel': [HOST.upper() + '.']}, 'would bypass the rules'),
     ({'tunnel': ['real.example.test'], 'default': {'url': 'https://real.example.test'}}, 'would bypass the rules'),

@@ -145,13 +145,14 @@ def test_check_finds_rules_that_would_not_apply(api, other, tmp_path):
     assert 'credential of the upstream v2' in check({'v2': {'url': api.url + '/v2', 'credential': 'admin',
                                                             'accounts': 'all'}})
     assert 'share a url' in check({'twin': {'url': api.url + '/mcp'}})
-    assert 'does not see deploy' in check({'v2': {'url': other.url, 'hosts': []}})
-    assert 'does not see x' in check({'m': {'url': other.url, 'hosts': []}})
+    hidden = {'url': other.url, 'hosts': [], 'credential': 'admin', 'accounts': 'all'}
+    assert 'does not see deploy' in check({'v2': hidden})
+    assert 'does not see x' in check({'m': hidden})
 
 
 def test_check_reports_actions_without_an_upstream(tmp_path):
     for more in '', 'upstreams: {default: {url: bad, hosts: []}, b: {hosts: []}}', \
-            'upstreams: {b: {url: "http://a.test", hosts: []}}':
+            'upstreams: {b: {url: "http://a.test", hosts: [], credential: c}}':
         (tmp_path / 'gate.yaml').write_text(
             'version: 2\nproxy: {listen: "127.0.0.1:8082"}\n'
             'actions: {a: {route: POST /a}, b: {tool: x/y}, c: {route: bad, upstream: n}}\n' + more)

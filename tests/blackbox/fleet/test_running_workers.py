@@ -99,10 +99,10 @@ def test_node_keeps_its_default_roots_for_a_tunnel(proxy, shell, tmp_path, reque
 
 def test_open_connection_stays_and_no_host_is_lost(proxy, other, shell):
     """Neither to a gateway without that host nor to an outage. The hooks' file comes back after each poll."""
-    run = shell.open('--gateway', proxy.url)
+    run = shell.open('--gateway', proxy.url, env={'NO_PROXY': 'later.test'})
     updates = pathlib.Path(run.env['COUNTERFOIL_HOOK'].split()[3] + '.updates')
     with run.tunnel(f'127.0.0.1:{other.port}') as direct:
-        add_upstream(proxy, url=other.url, hosts=[f'127.0.0.1:{other.port}', f'localhost:{other.port}'])
+        add_upstream(proxy, url=other.url, hosts=[f'later.test:{other.port}'])
         eventually(updates.exists)
         direct.sendall(b'GET / HTTP/1.1\r\nHost: x\r\n\r\n')
         assert read_head(direct).startswith(b'HTTP/1.1 200')
@@ -113,4 +113,4 @@ def test_open_connection_stays_and_no_host_is_lost(proxy, other, shell):
         assert f'127.0.0.1:{other.port}' in updates.read_text()
         assert run.curl('-X', 'POST', f'{other.url}/bill?invoice=1')[0] == 0
     [exempt] = [line for line in shell.finish(run.process, '\n').stderr.splitlines() if 'NO_PROXY covers' in line]
-    assert f'localhost:{other.port}' in exempt and not other.effects('/bill') and not updates.exists()
+    assert f'later.test:{other.port}' in exempt and not other.effects('/bill') and not updates.exists()

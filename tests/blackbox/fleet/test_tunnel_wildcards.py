@@ -27,7 +27,8 @@ def proxy(start, other):
 
 
 def test_wildcard_covers_subdomains_but_no_upstream(proxy, api, other):
-    proxy.settings['upstreams']['hidden'] = {'url': 'https://hidden.example.test', 'proxy': other.url, 'hosts': []}
+    proxy.settings['upstreams']['hidden'] = {'url': 'https://hidden.example.test', 'proxy': other.url, 'hosts': [],
+                                             'credential': 'hidden', 'accounts': 'all'}
     proxy.gate.reload(proxy.settings)
     agent = proxy.agent()
     for authority in ['example.test:443', 'badexample.test:443', 'a.example.test.other.test:443', f'{MODEL}:22',
