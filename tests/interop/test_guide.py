@@ -1,7 +1,6 @@
 """The manual shows the code that these tests run."""
 import pathlib
 import re
-import textwrap
 
 from harness.gate import ROOT
 from harness.rules import ruled

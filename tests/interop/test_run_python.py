@@ -36,8 +36,8 @@ class Setup:
     def __init__(self, name, home, certs, cleanup):
         self.named, self.other, clients = SETUPS[name]
         self.api, self.closed_port, shell = Upstream(tls=certs.server()), reserve(), Shell(home)
-        worker = concurrent.futures.ThreadPoolExecutor(1)
-        for stop in (self.api.stop, shell.stop, lambda: worker.shutdown(cancel_futures=True)):
+        self.other_api, worker = Upstream(tls=certs.server()), concurrent.futures.ThreadPoolExecutor(1)
+        for stop in (self.api.stop, self.other_api.stop, shell.stop, lambda: worker.shutdown(cancel_futures=True)):
             cleanup.callback(stop)
         shell.variables.update(SSL_CERT_FILE=str(certs.ca), AWS_EC2_METADATA_DISABLED='true')
         python = NEWEST if name == 'newest' else OLDEST
@@ -55,11 +55,11 @@ class Setup:
         effects = in_parallel(
             lambda: self.direct.time_out_and_retry(client, self.api, origin, f'/direct/{client}', suffix),
             lambda: self.protected.time_out_and_retry(client, self.api, origin, f'/run/{client}', suffix))
-        outcome = self.protected.write(client, f'https://{self.other}:{self.api.port}/other/{client}')
+        outcome = self.protected.write(client, f'https://{self.other}:{self.other_api.port}/other/{client}')
         # Stripe's SDK reports only that it will retry.
         errors = [each.write(client, f'https://{self.other}:{self.closed_port}/').partition('(')[0]
                   for each in (self.direct, self.protected) if client != 'stripe']
-        return *effects, outcome, self.api.seen(f'/other/{client}{suffix}'), errors
+        return *effects, outcome, self.other_api.seen(f'/other/{client}{suffix}'), errors
 
 
 @pytest.fixture(scope='module')

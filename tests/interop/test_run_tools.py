@@ -11,7 +11,7 @@ from harness.run import Shell
 from harness.upstream import Upstream, answer
 from harness.waiting import WAIT_SECONDS, eventually
 
-# Another port of localhost is named, so `localhost` is tunnelled, and 127.0.0.1 is reached directly.
+# Another port of loopback is named, so the servers are reached through the run's tunnels.
 HOST = 'localhost:1'
 BWRAP = ('bwrap', '--ro-bind', '/', '/', '--dev', '/dev', '--chdir', '/', '--tmpfs', '/tmp')
 HOOKS = f'/var/tmp/counterfoil-hooks-{os.geteuid()}'
