@@ -293,7 +293,8 @@ static void an_upstream_is_needed(void **state)
 	} cases[] = {
 		{"data: a", {1, 1, "the upstream named default is missing", "--upstream"}},
 		{"log: {}", {1, 1, "the upstream named default is missing", NULL}},
-		{"data: a\nupstreams:\n  b: {url: http://a, hosts: [], credential: c}",
+		{"data: a\nupstreams:\n  b: {url: http://a, hosts: []}\n"
+		 "  c: {url: http://a/c, hosts: []}",
 		 {3, 3, "default is missing", NULL}},
 		{"upstreams: {default: {}}", {1, 13, "default has no url", NULL}},
 		{"upstreams: {default: ~}", {1, 13, "default has no url", NULL}},
