@@ -107,7 +107,6 @@ class Used:
             'happened': True, 'why': 'test', 'dry_run': True, 'filter': {'action': 'deploy'}})
         self.ask('POST /api/session', 'Session',
                  json={'key': (gate.data / 'admin-token').read_text().strip()})
-        self.ask('POST /api/audit/verify', 'Verification')
         for step, options in enumerate([[], ['--output', 'body']]):
             self.run('call', 'POST', f'http://127.0.0.1:{gate.port}/other', '--key', f'call-{step}',
                      '--header', f'Counterfoil-Key: {self.key}', '--journal', 'journal', *options)
@@ -131,6 +130,7 @@ class Used:
         for name in 'runs', 'pauses', 'warnings', 'restore':
             self.read(f'GET /api/{name}')
         documents['Verification'].append(self.read('GET /api/audit/status')['verification'])
+        self.ask('POST /api/audit/verify', 'Verification')  # it may have ended by its response
         self.read('GET /api/operations/count', query='?state=unknown')
         self.read('GET /api/operations', query='?search=nothing')
         self.read('GET /api/responses', query='?search=nothing')
