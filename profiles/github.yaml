@@ -12,6 +12,7 @@
 #   [4] https://github.com/github/github-mcp-server, pkg/github: those of GitHub's MCP server
 #   [5] https://docs.github.com/en/rest/using-the-rest-api/rate-limits-for-the-rest-api
 #   [6] https://github.com/cli/cli/issues/4801
+#   [7] https://github.com/octokit/plugin-retry.js/issues/395
 
 upstreams:
   default:
@@ -20,6 +21,7 @@ upstreams:
     # GraphQL refuses a mutation with status 200 and a typed error. A timeout has no type.
     failed_when:
       - {at: /errors/0/type, in: [FORBIDDEN, INSUFFICIENT_SCOPES, NOT_FOUND, UNPROCESSABLE]}
+    unknown_when: [{at: /errors/0/message, contains: Something went wrong}] # a crash [7]
     not_sent_when: # rate limits [5] [6]
       - {status: 403, header: X-RateLimit-Remaining, is: 0}
       - {status: 403, header: Retry-After}

@@ -52,6 +52,7 @@ actions:
     mutation: issueCreate
     summary: "Open issue {/input/title}"
     response: {reference: /data/issueCreate/issue/id}
+    failed_when: [{at: /data/issueCreate/success, is: false}]
     probe:
       post: /graphql
       query: "query($id: String!) { issue(id: $id) { id identifier number title description url createdAt } }"
@@ -67,6 +68,7 @@ actions:
     mutation: commentCreate
     summary: "Comment on {/input/issueId}"
     response: {reference: /data/commentCreate/comment/id}
+    failed_when: [{at: /data/commentCreate/success, is: false}]
     probe:
       post: /graphql
       query: "query($id: String!) { comment(id: $id) { id body url createdAt } }"

@@ -9,6 +9,7 @@
 # Sources:
 #   [1] https://github.com/paypal/paypal-rest-api-specifications, openapi/*.json
 #   [2] npm package @paypal/paypal-server-sdk 2.5.0
+#   [3] https://developer.paypal.com/docs/multiparty/checkout/multiseller-payments/
 
 upstreams:
   default:
@@ -20,7 +21,10 @@ upstreams:
       - {at: /purchase_units/0/payments/authorizations/0/status, is: DENIED}
       - {at: /batch_header/batch_status, is: DENIED}
       - {at: /state, is: failed}
-    unknown_when: [{at: /details/0/issue, is: PREVIOUS_REQUEST_IN_PROGRESS}]
+    unknown_when:
+      - {at: /details/0/issue, is: PREVIOUS_REQUEST_IN_PROGRESS}
+      # An order's units succeed and fail separately, so its first one does not decide [3].
+      - {at: /status, is: PARTIALLY_COMPLETED}
 
 reads:
   # An access token must never be stored or replayed.
