@@ -693,7 +693,8 @@ void trial_end(struct trial *trial)
 	struct background *background = trial->background;
 	struct lane *lane = trial->lane;
 	struct operation_id id = trial->id;
-	bool is_routine_poll = !trial->is_wished && trial->move.kind == STORE_POSTPONE &&
+	bool is_routine_poll = !trial->is_wished && !trial->is_awaited &&
+			       trial->move.kind == STORE_POSTPONE &&
 			       trial->found.operation.state == STATE_RUNNING;
 
 	if (trial->resolution)

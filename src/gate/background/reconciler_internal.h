@@ -19,6 +19,7 @@ struct trial {
 	struct background *background;
 	struct operation_id id;
 	bool is_wished;	      /* by a caller; else it was due */
+	bool is_awaited;      /* by a caller who came after it had begun */
 	bool only_probes;     /* see background_probe() */
 	int64_t throttled_ms; /* Unix time at which the Retry-After of a probe ends; or 0 */
 	struct lane *lane;    /* whose room it has; NULL: it has none yet */

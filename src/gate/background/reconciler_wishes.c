@@ -14,17 +14,17 @@
 
 enum { BACKLOG_MAX = 8192, BACKLOG_PAGE = 16 };
 
-static bool is_tried(const struct background *background, const struct operation_id *id)
+static struct trial *find_trial(const struct background *background, const struct operation_id *id)
 {
 	struct list *link, *after;
 
 	list_for_each (link, after, &background->tries) {
-		const struct trial *trial = list_entry(link, struct trial, link);
+		struct trial *trial = list_entry(link, struct trial, link);
 
 		if (operation_id_equal(&trial->id, id))
-			return true;
+			return trial;
 	}
-	return false;
+	return NULL;
 }
 
 /* `lane` NULL: it is not known yet where it belongs. False: no memory. */
@@ -52,6 +52,8 @@ static bool try_it(struct background *background, struct lane *lane, const struc
 /* Is somebody already going to find out, so that whoever waits for it will be called? */
 static bool is_seen_to(struct background *background, const struct wish *wish)
 {
+	struct trial *trial = find_trial(background, &wish->id);
+
 	list_for_each_entry (struct lane, lane, &background->lanes, link) {
 		struct wish *waiting = wish_find(&lane->wishes, &wish->id);
 
@@ -60,7 +62,9 @@ static bool is_seen_to(struct background *background, const struct wish *wish)
 		if (waiting)
 			wish_free(lane, waiting);
 	}
-	return is_tried(background, &wish->id);
+	if (trial)
+		trial->is_awaited = true;
+	return trial != NULL;
 }
 
 void reconciler_take_wishes(struct background *background)
@@ -115,7 +119,7 @@ static void told_due(struct store_command *command)
 	for (size_t i = 0; command->result == 0 && i < command->take.errand_count; i++) {
 		const struct store_operation *operation = &command->take.errands[i].operation;
 
-		if (background->is_draining || is_tried(background, &operation->id) ||
+		if (background->is_draining || find_trial(background, &operation->id) ||
 		    (lane->backlog && wish_find(&lane->wishes, &operation->id)))
 			continue;
 		lane->looks_again |= command->take.is_deferred;

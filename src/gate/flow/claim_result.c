@@ -153,6 +153,8 @@ static enum step running(struct request *request)
 	const struct store_operation *operation = &request->command.operation;
 	bool is_accepted = operation->job.accepted_ms && operation->answer.is_kept;
 
+	if (step_find_out_polls_job(request))
+		return STEP_FIND_OUT;
 	if (step_wait_is_wished(request) &&
 	    !(is_accepted && (request->input.waits_by_default || request->declared)))
 		return STEP_WAIT;

@@ -131,6 +131,8 @@ bool step_check_is_due(const struct request *request);
 
 /* Does its caller wait, and for how much longer? */
 bool step_wait_is_wished(const struct request *request);
+/* Whether the request has met a running job, which it must poll before it is answered. */
+bool step_find_out_polls_job(const struct request *request);
 
 /* The request has resumed its write. It waits briefly in any case, or it would never see a 401. */
 void step_wait_for_resumed(struct request *request);

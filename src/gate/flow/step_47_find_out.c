@@ -5,6 +5,8 @@
  * and calls the waiting room when that try has ended, whatever came of it. The request sits there
  * meanwhile, for as long as that can take or its caller wishes to wait, and looks again. Once for
  * each attempt: what is unknown after that is told as it is.
+ *
+ * A running job is polled in the same way, because its client may know already that it has failed.
  */
 #include "gate/background/background.h"
 #include "gate/flow/request.h"
@@ -20,10 +22,30 @@ static int64_t longest_ms(const struct request *request)
 	       FIND_OUT_SPARE_MS;
 }
 
+bool step_find_out_polls_job(const struct request *request)
+{
+	const struct store_operation *write = &request->command.operation;
+	const struct action *action = request->policy.action;
+
+	return write->state == STATE_RUNNING && write->job.accepted_ms && action &&
+	       action->job.is_declared && !request->has_looked && !request->has_waited &&
+	       !request->is_maker && !request->input.intake;
+}
+
+/* The stored response is ready, so it waits for one poll at most. */
+static int64_t poll_wait_ms(const struct request *request)
+{
+	int64_t wait_ms = request->policy.action->job.timeout_ms + FIND_OUT_SPARE_MS;
+	int64_t max_ms = request->policy.settings->tokens.max_wait_ms;
+
+	return max_ms && max_ms < wait_ms ? max_ms : wait_ms;
+}
+
 static enum step ask_and_sit(struct request *request)
 {
 	int64_t wished_ms = request->wait_until_ms - request->loop->now_ms;
 	int64_t longest = longest_ms(request);
+	bool polls_job = step_find_out_polls_job(request);
 
 	request->has_looked = true;
 	request->looked_epoch = request->epoch;
@@ -33,6 +55,8 @@ static enum step ask_and_sit(struct request *request)
 		return step_wait_leave(request);
 	if (policy_is_declared_write(&request->policy) && request->wait_until_ms)
 		longest = 1; /* tokens.max_wait is its only limit */
+	if (polls_job)
+		wished_ms = longest = poll_wait_ms(request);
 	waiting_sit(&request->waiter, wished_ms > longest ? wished_ms : longest);
 	return FLOW_WAITS;
 }

@@ -14,6 +14,7 @@ static const char forbidden[] = "17. A request that the contract refuses is not 
 static const char false_success[] = "18. A success is that of the same write";
 static const char leaked[] = "19. No result or credential passes to another caller";
 static const char unjustified[] = "20. A row of the contract justifies each refusal";
+static const char unpolled[] = "51. A retry polls a running job";
 static const char impatient[] = "42. A success waits for a store server";
 
 bool has_problem(const struct submission *request, const char *problem)
@@ -607,6 +608,19 @@ static void check_store_wait(const struct submission *request)
 		violate(impatient, text_of("#%d has succeeded", request->number));
 }
 
+/* It may join a poll that is in flight. */
+static void check_poll(const struct submission *request)
+{
+	const struct submission *job = request->result;
+
+	if (!job || job == request || !is_before(job->acknowledged, request) ||
+	    !has_state(request, "running") || !is_undisturbed() || contract.outage_until)
+		return;
+	count("job: is polled for a retry");
+	if (job->polled < request->at - REACTION_MS * MS)
+		violate(unpolled, text_of("#%d gets #%d", request->number, job->number));
+}
+
 static void check_recorded(const struct submission *request)
 {
 	if (request->result && request->result != request)
@@ -637,6 +651,7 @@ void contract_check_response(struct submission *request)
 	background_check_response(request);
 	probe_check_wait(request);
 	check_store_wait(request);
+	check_poll(request);
 	finish_check_response(request);
 	if (is_per_content(request))
 		content_check_response(request);

@@ -190,6 +190,7 @@ struct submission {
 	bool was_unclear;		/* some arrival of it was not rejected at once */
 	bool is_accepted;		/* as a job */
 	int64_t acknowledged;		/* when a client first got that 202 */
+	int64_t polled;			/* when a poll of it last arrived */
 	bool was_job;			/* in any of its attempts */
 	int64_t declined, unauthorized; /* when its last arrival got that answer; from now() */
 

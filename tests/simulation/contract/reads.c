@@ -357,6 +357,8 @@ void shop_read(struct socket *socket, struct str message)
 					   ? submission_after(message, "request-")
 					   : job;
 
+	if (job)
+		job->polled = moment();
 	if (write)
 		contract_check_credential(write, message);
 	if (write && outage_symptom(NULL))

@@ -74,6 +74,8 @@ static bool carry_out(struct request *request, const struct declared_match *matc
 		concealment_apply(&request->command.operation);
 	if (verdict == CONTRACT_REFUSE_ONCE)
 		return go_to(refuse_once(request), out_step);
+	if (verdict == CONTRACT_DIFFERS && step_find_out_polls_job(request))
+		return go_to(STEP_FIND_OUT, out_step);
 	if (verdict == CONTRACT_BLOCKED || verdict == CONTRACT_DIFFERS)
 		return go_to(declared_refuse(request, match), out_step);
 	return true;
