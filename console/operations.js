@@ -39,7 +39,7 @@ export const keyedTitle = (operation) => [title(operation),
 	operation.unique_per?.includes('content') && (operation.request_preview?.body || summaryFields(operation)) ? null : keyAfter(operation.summary?.text, operation)];
 
 /* The gateway stores a tool's error under one of these statuses, which no server sent. */
-export const isToolError = ({method, upstream_status: status}) => method === 'tools/call' && [400, 422, 424].includes(status);
+export const isToolError = ({method, upstream_status: status}) => method === 'tools/call' && [200, 400, 422, 424].includes(status);
 export const upstreamStatus = (operation) => (isToolError(operation) ? 'tool error' : operation.upstream_status);
 
 /* Null if the request's preview shows them, and the action declares no summary. */

@@ -24,17 +24,18 @@ static bool has_field_path(const struct json_value *error)
 	       !str_equal(first, STR("fragment"));
 }
 
-/* Some servers also omit `data` when they crash or time out during execution. */
+/*
+ * Some servers also omit `data` when they crash or time out during execution. A parser's or
+ * validator's error points into the document.
+ */
 static enum rpc_result result_of_error(const struct json_value *error)
 {
 	if (has_field_path(error) || has_code(error, STR("internal")) ||
-	    has_code(error, STR("timeout")) ||
-	    response_code_is_server_fault(json_str_at(error, STR("/extensions/code"))) ||
-	    response_code_is_server_fault(json_str_at(error, STR("/type"))))
+	    has_code(error, STR("timeout")))
 		return RPC_INCONCLUSIVE;
-	return has_code(error, STR("throttled")) || has_code(error, STR("rate_limit"))
-		       ? RPC_THROTTLED
-		       : RPC_REJECTED;
+	if (has_code(error, STR("throttled")) || has_code(error, STR("rate_limit")))
+		return RPC_THROTTLED;
+	return json_at(error, STR("/locations/0")) ? RPC_REJECTED : RPC_INCONCLUSIVE;
 }
 
 /* The order of the enum makes the more cautious of two errors the greater. */

@@ -85,6 +85,11 @@ bool outcome_invites_retry(const struct status_classes *classes,
 	       (status == 403 && response->has_retry_after) || response->should_retry;
 }
 
+static bool reports_failure(const struct outcome_response *response)
+{
+	return response->has_failed || response->error == RESPONSE_REFUSAL;
+}
+
 /*
  * Whether an error is the result of the whole operation, and not just of its latest attempt. A
  * condition such as "has an error member" is not enough: it also matches "this key is in use".
@@ -98,12 +103,29 @@ static bool is_final_failure(const struct status_classes *classes,
 	    status_class_has(classes->failed, status))
 		return true;
 	/* An RPC error is about this attempt only. */
-	if (status < 300 && !response->has_failed && response->rpc != RPC_FAILED)
+	if (status < 300 && !reports_failure(response) && response->rpc != RPC_FAILED)
 		return false;
 	if (status < 300 || response->rpc == RPC_FAILED)
 		return response->names_failure || response->has_key;
 	return response->names_failure &&
 	       (status == 400 || status == 402 || status == 410 || status == 422);
+}
+
+static const char *doubt_of_error(enum response_error error)
+{
+	switch (error) {
+	case RESPONSE_ERROR:
+		return "the response reports an error that may have followed the write; if it "
+		       "proves that nothing happened, list it in failed_when";
+	case RESPONSE_DENIAL:
+		return "the response has `ok` or `success` false, which may have followed the "
+		       "write; if its error proves that nothing happened, list that in failed_when";
+	case RESPONSE_PAGE:
+		return "the response to a JSON request is an HTML page, such as a sign-in or "
+		       "maintenance page; if that always means success, set succeeded_when";
+	default:
+		return NULL;
+	}
 }
 
 const char *outcome_doubt(const struct status_classes *classes,
@@ -118,10 +140,12 @@ const char *outcome_doubt(const struct status_classes *classes,
 	    status_class_has(classes->failed, status) ||
 	    status_class_has(classes->completed, status))
 		return NULL;
+	if (!response->has_error_class && doubt_of_error(response->error))
+		return doubt_of_error(response->error);
 	if (status / 100 == 2 && response->rpc == RPC_INCONCLUSIVE)
 		return "the GraphQL, gRPC or SOAP response, or an error trailer, shows neither a "
 		       "success nor that the request did not execute";
-	if (!response->has_rules)
+	if (response->trusts_status)
 		return NULL;
 	if (status == 302 || (status == 303 && !response->shows_result))
 		return "the upstream's redirect may lead to a sign-in page; if this status always "
@@ -145,7 +169,7 @@ enum operation_event outcome_of_response(const struct status_classes *classes,
 	if (outcome_doubt(classes, response))
 		return EVENT_LOST_SIGHT;
 	if (event == EVENT_REFUSED ||
-	    (is_success && (response->has_failed || response->rpc == RPC_REJECTED ||
+	    (is_success && (reports_failure(response) || response->rpc == RPC_REJECTED ||
 			    response->rpc == RPC_FAILED)))
 		return is_final_failure(classes, response) ? EVENT_REFUSED : EVENT_LOST_SIGHT;
 	return event;

@@ -82,7 +82,7 @@ bool outcome_is_elsewhere(int status);
 
 /*
  * Whether this error leaves open that the write executed: 507, 508, or an unregistered 4xx that is
- * not a known refusal. By default it is unknown on an action with rules, and failed elsewhere.
+ * not a known refusal. By default it is unknown, unless outcome_response.trusts_status is set.
  */
 bool outcome_is_inconclusive(int status);
 
@@ -101,17 +101,31 @@ enum rpc_result {
 	RPC_UNKNOWN,  /* unknown_when, or an error beside a part that may have executed */
 };
 
-/* A complete upstream response, and what is known about the operation it belongs to. */
+/* What the body or headers of a 2xx show, without any condition of the file. */
+enum response_error {
+	RESPONSE_NO_ERROR,
+	RESPONSE_ERROR,	  /* a JSON-RPC or function error that can follow the write */
+	RESPONSE_REFUSAL, /* an invalid JSON-RPC call, which had no effect */
+	RESPONSE_DENIAL,  /* `ok` or `success` is false */
+	RESPONSE_PAGE,	  /* an HTML page in answer to a JSON request */
+};
+
+/*
+ * A complete upstream response, and what is known about the operation it belongs to. A tool's
+ * response has status 200, and its error in `rpc`.
+ */
 struct outcome_response {
 	int status;
 	enum rpc_result rpc;
-	bool shows_result; /* Location is a resource, and so no sign-in page */
+	enum response_error error;
+	bool has_error_class; /* `rpc` comes from a declared condition */
+	bool shows_result;    /* Location is a resource, and so no sign-in page */
 	bool has_retry_after;
 	bool should_retry;  /* Stripe-Should-Retry: true, or AWS's throttling error */
 	bool is_replay;	    /* the upstream marks it as the stored result of an earlier attempt */
 	bool has_failed;    /* failed_when matches the body */
 	bool names_failure; /* it matches a listed code, such as "declined" */
-	bool has_rules;	    /* the operation belongs to an action with rules */
+	bool trusts_status; /* the write is only recorded, so no retry depends on it */
 	bool has_key;	    /* every attempt carried the same downstream key */
 	bool was_uncertain; /* an earlier attempt may have executed */
 };
@@ -120,7 +134,10 @@ struct outcome_response {
 bool outcome_invites_retry(const struct status_classes *classes,
 			   const struct outcome_response *response);
 
-/* outcome_of_sending(), refined by the headers, the body and the operation's earlier attempts. */
+/*
+ * Classifies every response, for either kind of key and for tools: outcome_of_sending(), refined
+ * by the headers, the body and the operation's earlier attempts.
+ */
 enum operation_event outcome_of_response(const struct status_classes *classes,
 					 const struct outcome_response *response);
 

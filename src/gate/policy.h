@@ -93,12 +93,10 @@ static inline bool policy_is_declared_write(const struct policy *policy)
 	return !action->is_natural && !action->inbox.is_declared;
 }
 
-/* Does an error such as `"ok": false` outweigh a success status? A profile has its own rules. */
+/* Does an error such as `"ok": false` outweigh a success status? */
 static inline bool policy_reads_body_errors(const struct policy *policy)
 {
-	return policy_has_business_key(policy) ||
-	       (policy_is_declared_write(policy) &&
-		!(policy->action && policy->action->is_inherited));
+	return policy_has_business_key(policy) || policy_is_declared_write(policy);
 }
 
 /* Does it have an action that is natural? */

@@ -217,6 +217,12 @@ static inline bool record_is_unconfirmed(const struct store_operation *record)
 	return str_starts_with(record->reason, STR(REASON_UNCONFIRMED));
 }
 
+/* Is its stored response the one that left it unknown? A job's is the one that accepted it. */
+static inline bool record_is_doubted(const struct store_operation *record)
+{
+	return record->state == STATE_UNKNOWN && record->answer.status && !record->job.accepted_ms;
+}
+
 /* What identifies the result of a write whose business key was freed. */
 struct freed_result {
 	struct freed_result *next;

@@ -12,6 +12,7 @@
  * name.
  */
 #include "base/err.h"
+#include "core/rules/denial.h"
 #include "core/rules/downstream_key.h"
 #include "core/rules/evidence.h"
 #include "core/rules/hit_age.h"
@@ -230,6 +231,10 @@ static void check_response(struct str body, struct arena *mem)
 	require(facts.reference.len <= RESPONSE_TEXT_MAX);
 	require(facts.resource.len <= RESPONSE_TEXT_MAX);
 	require(facts.budget_id.len <= RESPONSE_TEXT_MAX);
+	require(!response_is_page(STR("text/html"), body) || str_contains(body, STR("<")));
+	require(!denial_is_in_result(body) || str_contains(body, STR("false")));
+	for (int is_tool = 0; is_tool < 2; is_tool++)
+		require(!str_contains(denial_condition(body, is_tool, mem), STR("\n")));
 }
 
 static struct rule_facts facts_of(struct str name, struct arena *mem)

@@ -46,6 +46,12 @@ class Simulation(unittest.TestCase):
             self.assertEqual(history.count('EXECUTES'), 1, history)
             self.assertIn('gets 201 replayed for #3, the effect of #2', history)
 
+    def test_doubtful_responses_hold_either_kind_of_key(self):
+        for case in 'contract-doubtful-responses', 'contract-keyed-doubtful-responses':
+            summary = self.assert_passes('--script', CASES / f'{case}.txt', '--count', 20)
+            for part in 'with ok: false', 'returns a page', 'an RPC error', 'a doubtful status':
+                self.assertIn(part, summary)
+
     def test_contract_holds(self):
         summary = self.assert_passes('--contract', '--count', 400)
         for part in ('request-differs', 'other-caller', 'key-reused', 'outcome-unknown', 'approval-denied',
@@ -57,7 +63,8 @@ class Simulation(unittest.TestCase):
                      'operation-cancelled', 'is acknowledged', 'is inconclusive', 'nothing is held',
                      'a repeat is sent', 'was not given', 'times out silently', 'possible-repeat',
                      'returns another item', 'a rewritten item', 'cap-exceeded', 'cap-amount', 'in a new period',
-                     'cap: is listed', 'a retry gets 410', 'fails after a success', 'with ok: false'):
+                     'cap: is listed', 'a retry gets 410', 'fails after a success', 'with ok: false',
+                     'polled for a retry'):
             self.assertIn(part, summary)
 
     def test_unknown_writes_are_finished_or_repeated_as_declared(self):

@@ -7,6 +7,7 @@ sources += files(
   'declared/fields.c',
   'declared/key.c',
   'distinct.c',
+  'denial.c',
   'downstream_key.c',
   'evidence.c',
   'harmless.c',

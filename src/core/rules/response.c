@@ -17,6 +17,7 @@
 #include "core/fingerprint/media_type.h"
 #include "core/text.h"
 
+#include <ctype.h>
 #include <fnmatch.h>
 #include <stdio.h>
 #include <sys/param.h>
@@ -436,57 +437,29 @@ bool conditions_match_rpc_error(const struct rule_conditions *conditions, struct
 	return matches;
 }
 
-bool response_code_is_server_fault(struct str code)
-{
-	static const char *const parts[] = {
-		"timeout",  "timed_out",    "timedout",		  "deadline_exceeded",
-		"internal", "server_error", "service_unavailable"};
-
-	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
-		if (text_contains_nocase(code, str_from(parts[i])))
-			return !str_starts_with_nocase(code, STR("invalid"));
-	}
-	return false;
-}
-
-/* JSON:API, among others, gives a status as a string. */
-static bool is_server_status(const struct json_value *value)
-{
-	uint64_t digits;
-	int64_t number;
-
-	if (value && value->type == JSON_STRING)
-		return str_to_u64(value->string, 599, &digits) && digits >= 500;
-	return value && value->type == JSON_NUMBER && json_number_to_i64(&value->number, &number) &&
-	       number / 100 == 5;
-}
-
-/* An `error` of several words is free text, which may only quote the request. */
-static bool reports_server_fault(const struct json_value *object)
-{
-	struct str error = str_trim(json_member_str(object, "error"));
-	bool is_word = true;
-
-	for (size_t i = 0; i < error.len; i++)
-		is_word &= (uint8_t)error.at[i] > ' ';
-	return is_server_status(json_member(object, STR("status"))) ||
-	       is_server_status(json_member(object, STR("code"))) ||
-	       response_code_is_server_fault(json_member_str(object, "code")) ||
-	       response_code_is_server_fault(json_member_str(object, "type")) ||
-	       (is_word && response_code_is_server_fault(error));
-}
-
-enum response_error response_denial(const struct json_value *response)
+const char *response_denial(const struct json_value *response)
 {
 	const struct json_value *ok = json_member(response, STR("ok"));
 	const struct json_value *success = json_member(response, STR("success"));
 
-	if (!(ok && ok->type == JSON_FALSE) && !(success && success->type == JSON_FALSE))
-		return RESPONSE_NO_ERROR;
-	return reports_server_fault(response) ||
-			       reports_server_fault(json_member(response, STR("error")))
-		       ? RESPONSE_SERVER_FAULT
-		       : RESPONSE_REFUSAL;
+	if (ok && ok->type == JSON_FALSE)
+		return "/ok";
+	return success && success->type == JSON_FALSE ? "/success" : NULL;
+}
+
+/* Many servers label every response as HTML, and a proxy may keep another label on its page. */
+bool response_is_page(struct str content_type, struct str body)
+{
+	struct str content = content_of(body);
+
+	if (content.len < 2 || content.at[0] != '<' ||
+	    !(isalpha((unsigned char)content.at[1]) || content.at[1] == '!' ||
+	      content.at[1] == '?'))
+		return false;
+	return !content_type.len || text_contains_nocase(content_type, STR("html")) ||
+	       is_declared_json(content_type) ||
+	       str_starts_with_nocase(content, STR("<!doctype html")) ||
+	       str_starts_with_nocase(content, STR("<html"));
 }
 
 /* JSON-RPC 2.0 § 5.1: a parse error, an invalid request, an unknown method or invalid params. */
@@ -519,8 +492,7 @@ enum response_error response_error_of(const struct json_value *response, struct 
 	if (function_error.len || !response)
 		return function_error.len ? RESPONSE_ERROR : RESPONSE_NO_ERROR;
 	if (response->type != JSON_ARRAY || !response->array.count)
-		return response_denial(response) ? response_denial(response)
-						 : rpc_error_of(response);
+		return response_denial(response) ? RESPONSE_DENIAL : rpc_error_of(response);
 	/* Sending a batch again would repeat any call that succeeded. */
 	for (size_t i = 0; error && i < response->array.count; i++)
 		error = MIN(error, rpc_error_of(response->array.items[i]));

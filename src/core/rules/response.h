@@ -73,22 +73,12 @@ bool condition_is_undecidable(const struct rule_condition *condition,
 bool conditions_match_rpc_error(const struct rule_conditions *conditions, struct str error);
 
 #define FUNCTION_ERROR_HEADER "X-Amz-Function-Error"
-/* Under a success status. A refusal had no effect, but any other error may have. */
-enum response_error {
-	RESPONSE_NO_ERROR,
-	RESPONSE_ERROR,
-	RESPONSE_SERVER_FAULT, /* it denies success, and reports a timeout or a server error */
-	RESPONSE_REFUSAL,
-};
 
-#define REASON_SERVER_FAULT                                                                        \
-	"the response reports a timeout or a server error, which may have followed the write"
+/* "/ok" or "/success", if that member is false; otherwise NULL. `response` may be NULL. */
+const char *response_denial(const struct json_value *response);
 
-/* Does an error code name a timeout or a server error? */
-bool response_code_is_server_fault(struct str code);
-
-/* What a top-level `ok` or `success` of false means. RESPONSE_NO_ERROR if there is none. */
-enum response_error response_denial(const struct json_value *response);
+/* Whether a body is an HTML page. Its first bytes are enough. */
+bool response_is_page(struct str content_type, struct str body);
 
 /* `response` is NULL unless the body is JSON. `function_error` is that header's value. */
 enum response_error response_error_of(const struct json_value *response, struct str function_error);

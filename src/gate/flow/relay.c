@@ -14,13 +14,16 @@ static bool is_own_attempt(const struct request *request)
 }
 
 /*
- * A GraphQL or gRPC client expects such an error under a success status. It is never stored. A
- * client without a stream, such as an MCP host, speaks neither and would read it as a success.
+ * The API's client expects such an error under a success status. A client without a stream, such
+ * as an MCP host, would read it as a success.
  */
 bool relay_is_rpc_error(const struct request *request)
 {
-	return is_own_attempt(request) && request->forward.rpc != RPC_NO_ERROR &&
-	       !request->forward.was_uncertain && request->face->stream;
+	const struct forward *forward = &request->forward;
+
+	return is_own_attempt(request) && !forward->was_uncertain && request->face->stream &&
+	       (forward->rpc != RPC_NO_ERROR || forward->body_error == RESPONSE_ERROR ||
+		forward->body_error == RESPONSE_DENIAL);
 }
 
 bool relay_is_unconditional(const struct request *request)
@@ -49,6 +52,8 @@ static struct store_answer upstream_error(const struct request *request)
 {
 	const struct forward *forward = &request->forward;
 	struct store_answer error = request->command.operation.answer;
+	bool is_doubted =
+		!is_own_attempt(request) && record_is_doubted(&request->command.operation);
 
 	if (is_own_attempt(request))
 		error = (struct store_answer){
@@ -58,7 +63,8 @@ static struct store_answer upstream_error(const struct request *request)
 			.headers = buf_str(&forward->answer_headers),
 			.body = buf_str(&forward->answer_body),
 		};
-	if ((error.status < 400 && !relay_is_rpc_error(request) && !gets_any_response(request)) ||
+	if ((error.status < 400 && !is_doubted && !relay_is_rpc_error(request) &&
+	     !gets_any_response(request)) ||
 	    error.status > 599 || met_business_key(request) || !error.is_kept)
 		error.status = 0;
 	return error;
@@ -97,7 +103,7 @@ static bool is_relayed(const struct request *request, int status)
 		/* Any other 4xx answered a resend, and would read as "the write did not happen".
 		 * A retry that is passed on gets what it would have got from the API. */
 		return request->input.is_transparent &&
-		       (status >= 500 || client_key_was_passed_on(request) ||
+		       (status / 100 != 4 || client_key_was_passed_on(request) ||
 			outcome_is_inconclusive(status) || invites_retry(request) ||
 			status_class_has(request->policy.statuses->unknown, status));
 	default:

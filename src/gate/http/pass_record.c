@@ -238,7 +238,7 @@ uint64_t pass_record_download(struct pass_record *record, struct str piece)
 static struct recorded_result read_response(struct request *request, const struct call *call)
 {
 	struct forward *response = &request->forward;
-	struct outcome_response facts = {.status = call->answer.status};
+	struct outcome_response facts = {.status = call->answer.status, .trusts_status = true};
 	struct recorded_result result = {.answer.status = facts.status};
 
 	buf_init(&response->answer_headers, FORWARD_LINES_MAX);

@@ -15,16 +15,16 @@
 
 #include <sys/param.h>
 
-#define IF_FIELD       "Add that to `by` for two writes, or to `may_differ` to retry a success. "
+#define OR_FIELD       ". Otherwise add the field to `by` for two writes, or `may_differ` for one"
 #define IF_NOTHING     "Only if the first write did nothing, "
 #define FREE_KEY       "use op repeat --free-key"
 #define RENEWAL_ADVICE "If the credential was only renewed, set `same_user: true`"
 
-#define ERROR_CONDITION "{at: /content/0/text, contains: "
+#define ERROR_CONDITION "`failed_when: ["
 
 #define CAPPED_KEY "Its business key is "
 
-enum { NAMES_MAX = 72, ERROR_QUOTE_MAX = 40, CAPPED_KEYS_MAX = 10 };
+enum { NAMES_MAX = 72, CAPPED_KEYS_MAX = 10 };
 
 static const char *way_out(const struct request *request);
 static void report_replay(const struct request *request, struct report_item item,
@@ -247,9 +247,9 @@ static const char *way_out_of_difference(const struct request *request)
 		return "A retry must be unchanged";
 	if (str_equal(decided->differing, STR(DECLARED_UNNAMED_FIELDS)))
 		return "A retry must be unchanged. " IF_NOTHING FREE_KEY;
-	return action->response.failed_when.count ? IF_FIELD IF_NOTHING FREE_KEY
-						  : IF_FIELD IF_NOTHING
-		       "add `failed_when` and " FREE_KEY;
+	if (action->response.failed_when.count)
+		return IF_NOTHING FREE_KEY OR_FIELD;
+	return IF_NOTHING "add `failed_when` and " FREE_KEY OR_FIELD;
 }
 
 static const char *way_out_of_caller(const struct request *request)
@@ -316,29 +316,17 @@ static const char *way_out(const struct request *request)
 	}
 }
 
-/* It quotes only the error's first words, and none that YAML or a terminal would interpret. */
-struct str declared_error_advice(struct str result, struct arena *mem)
+struct str declared_error_advice(const struct store_answer *answer, bool is_tool, struct arena *mem)
 {
-	struct json_error unused;
-	struct json_value *json;
-	struct str text;
-	size_t len;
+	struct str condition = wording_error_condition(answer, is_tool, mem);
 
-	if (json_read(result, &json_limits_default, mem, &json, &unused) != 0 ||
-	    !json_at(json, STR("/isError")) || json_at(json, STR("/isError"))->type != JSON_TRUE)
+	if (!condition.len)
 		return STR("");
-	text = json_str_at(json, STR("/content/0/text"));
-	len = str_span(str_cut(text, ERROR_QUOTE_MAX),
-		       "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789 :_-");
-	while (len && len < text.len && !strchr(" :,.\n", text.at[len]))
-		len--;
-	text = len ? str_cut(text, len) : STR("TEXT");
 	return arena_printf(
 		mem,
-		"Check the server, and use op resolve. Only if this error proves that "
-		"nothing happened, give the tool an action with `failed_when: [" ERROR_CONDITION
-		"\"%.*s\"}]`",
-		STR_ARG(text));
+		"Check the %s, and use op resolve. Only if this error proves that "
+		"nothing happened, give the %s an action with " ERROR_CONDITION "%.*s]`",
+		is_tool ? "server" : "upstream", is_tool ? "tool" : "route", STR_ARG(condition));
 }
 
 static void drop_capped_key(struct report_item *line)
@@ -363,15 +351,15 @@ void declared_drop_error_quotes(struct report_lines *shown)
 	for (size_t i = 0; i < shown->count; i++) {
 		struct report_item *line = &shown->lines[i];
 		struct str note = report_note(line);
-		size_t start = str_index(note, STR(ERROR_CONDITION));
+		struct str condition = str_from_index(note, str_index(note, STR(ERROR_CONDITION)));
+		size_t start = note.len - condition.len + str_find(condition, '"');
 		char text[2 * REPORT_NOTE_SIZE];
 
 		if (start == note.len || str_starts_with(note, STR(CAPPED_KEY))) {
 			drop_capped_key(line);
 			continue;
 		}
-		snprintf(text, sizeof(text), "%.*s" ERROR_CONDITION "\"TEXT\"}]`", (int)start,
-			 note.at);
+		snprintf(text, sizeof(text), "%.*s\"TEXT\"}]`", (int)start, note.at);
 		report_set_note(line, str_from(text));
 	}
 }

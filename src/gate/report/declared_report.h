@@ -27,8 +27,9 @@ void declared_report(const struct request *request, const struct report_place *p
 void resend_report(const struct request *request, const struct report_place *place,
 		   struct run_report *report);
 
-/* The note of a write that this tool result left unknown. Empty unless it has `isError`. */
-struct str declared_error_advice(struct str result, struct arena *mem);
+/* The note of a write that this response left unknown. Empty without a condition to suggest. */
+struct str declared_error_advice(const struct store_answer *answer, bool is_tool,
+				 struct arena *mem);
 
 /*
  * Removes the error's words from those notes, and the business key from a cap's, because `op erase`

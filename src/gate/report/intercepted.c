@@ -4,6 +4,7 @@
 #include "core/path.h"
 #include "core/path_mask.h"
 #include "core/rules/mask.h"
+#include "gate/flow/declared/wording.h"
 #include "gate/flow/secret_path.h"
 #include "gate/operations.h"
 #include "gate/report/coverage.h"
@@ -180,8 +181,12 @@ static void report_outcome(struct request *request)
 			    (result->state == STATE_RUNNING && result->outcome == OUTCOME_CREATED);
 
 	if (result->outcome == OUTCOME_UNKNOWN || result->state == STATE_UNKNOWN) {
-		if (request->recovers_itself)
-			report_set_note(&own->item, STR(RETRY_ADVICE));
+		const struct store_answer error = wording_last_response(request);
+
+		report_set_note(&own->item,
+				request->recovers_itself
+					? STR(RETRY_ADVICE)
+					: declared_error_advice(&error, false, request->mem));
 		add(request, REPORT_UNKNOWN);
 		own->item.note[0] = '\0';
 	} else if (!has_happened) {

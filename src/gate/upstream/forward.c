@@ -158,7 +158,7 @@ static void apply_conditions(struct forward *forward)
 
 	if (!facts->is_unknown && !facts->exists)
 		return;
-	forward->invites_retry = false;
+	forward->invites_retry = forward->is_doubted = false;
 	if (!facts->is_unknown && !forward->was_uncertain && !forward->follows_absence) {
 		*facts = (struct response_facts){.exists = true};
 		forward->event = EVENT_REFUSED;
@@ -348,9 +348,10 @@ void forward_be_patient(struct forward *forward)
 static struct store_answer answer_of(const struct forward *forward)
 {
 	struct hasher digest = forward->digest; /* a copy: settling may have to be repeated */
+	bool is_error = forward->status >= 400 || forward->is_doubted;
 	struct store_answer answer = {0};
 
-	if (!is_final(forward) && (forward->sending != SENDING_ANSWERED || forward->status < 400 ||
+	if (!is_final(forward) && (forward->sending != SENDING_ANSWERED || !is_error ||
 				   forward->status > 599 || forward->error_headers.is_spoiled))
 		return answer;
 	answer.status = forward->status;

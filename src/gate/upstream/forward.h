@@ -74,6 +74,7 @@ struct forward {
 	/* out: the transport's, once it is done */
 	enum rpc_result rpc;
 	bool has_error_class; /* `rpc` comes from a declared condition */
+	bool is_doubted;      /* left unknown by a redirect, a page or an error in a 2xx */
 	const char *failure;  /* why the response is missing, incomplete or doubted; or NULL */
 	const char *error;    /* the same in detail, for the log; or NULL */
 	int http_status;      /* of a remote MCP server; or 0 */
@@ -100,6 +101,7 @@ struct forward {
 	bool is_unframed_stream;    /* an event stream that ends by closing the connection */
 	struct sse_scanner scanner; /* of such a stream */
 	struct grpc_scanner grpc;
+	enum response_error body_error;
 };
 
 /* To the upstream of its policy, with the credential that the gate has for it. */

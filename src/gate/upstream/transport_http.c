@@ -38,14 +38,6 @@ static bool is_marked_as_replay(struct str lines)
 	       is_true(lines, STR("X-Idempotency-Replayed"));
 }
 
-static bool has_rules(const struct action *action)
-{
-	return action &&
-	       (rule_has_unique(&action->unique) || action->lock.count || action->cap_count ||
-		action->budget.is_declared || action->lookup.get.len || action->inbox.is_declared ||
-		response_is_read(action) || action_keeps_request(action));
-}
-
 /* Most AWS services throttle with 400, and SQS with 403. */
 static bool is_aws_throttling(int status, struct str lines, struct str body)
 {
@@ -141,60 +133,85 @@ static bool shows_result(const struct forward *forward)
 	return redirect_shows_result(&redirect);
 }
 
-static enum response_error error_of_named_write(const struct forward *forward)
+/* A file that says what a success looks like needs no test for a page. */
+static bool is_unexpected_page(const struct forward *forward, struct str body, struct arena *mem)
+{
+	const struct action *action = forward->policy->action;
+	struct str type = http_line_value(buf_str(&forward->answer_headers), STR("Content-Type"));
+	bool is_declared;
+
+	if ((action && action->response.succeeded_when.count) || !response_is_page(type, body))
+		return false;
+	return response_json(http_line_value(forward->headers, STR("Content-Type")), forward->body,
+			     mem, &is_declared) ||
+	       is_declared;
+}
+
+/* `body` may be only the start of the response's. */
+static enum response_error read_body_error(const struct forward *forward, struct str body)
 {
 	const struct policy *policy = forward->policy;
-	struct str body = buf_str(&forward->answer_body);
-	struct json_value *response;
-	struct json_error unused;
+	bool has_job = policy->action && policy->action->job.is_declared;
+	struct json_value *response = NULL;
 	enum response_error error;
 	struct arena mem;
 
-	/* A 202 says that the work goes on. */
+	/* The file's `job` decides these by polling. */
 	if (!policy_reads_body_errors(policy) || forward->status / 100 != 2 ||
-	    forward->status == 202)
+	    (has_job && (forward->status == 202 || response_shows_failure(&forward->facts))))
 		return RESPONSE_NO_ERROR;
 	arena_init(&mem, policy->settings->limits.request_memory);
 	(void)forward_decode(buf_str(&forward->answer_headers), body, policy->max_response, &mem,
 			     &body);
-	if (!(str_contains(body, STR("false")) || str_contains(body, STR("error"))) ||
-	    json_read(body, &json_limits_default, &mem, &response, &unused) != 0)
-		response = NULL;
+	if (str_contains(body, STR("false")) || str_contains(body, STR("error")))
+		response = response_json(STR(""), body, &mem, NULL);
 	error = response_error_of(response, http_line_value(buf_str(&forward->call.answer.fields),
 							    STR(FUNCTION_ERROR_HEADER)));
+	if (!error && is_unexpected_page(forward, body, &mem))
+		error = RESPONSE_PAGE;
 	arena_fini(&mem);
 	return error;
 }
 
-/* Runs when the headers arrive, and again once the body has been read. */
-static void classify(struct forward *forward)
+static struct outcome_response describe_response(const struct forward *forward)
 {
 	const struct policy *policy = forward->policy;
 	const struct http_answer *head = &forward->call.answer;
 	struct outcome_response response = {.status = head->status};
 	bool is_natural = policy_is_natural(policy);
-	enum response_error error = error_of_named_write(forward);
-	bool is_server_fault = error == RESPONSE_SERVER_FAULT && !forward->facts.has_failed &&
-			       !forward->has_error_class;
 
 	if (head->status >= 400 || forward->was_uncertain) /* else its headers change nothing */
 		response = read_response(head->status, buf_str(&head->fields),
 					 buf_str(&forward->answer_body));
 	response.rpc = forward->rpc;
+	response.error = forward->body_error;
+	response.has_error_class = forward->has_error_class;
 	response.shows_result = response.status == 303 && shows_result(forward);
-	response.has_failed = forward->facts.has_failed || error == RESPONSE_REFUSAL;
-	if (error == RESPONSE_ERROR && !response.has_failed && policy_has_business_key(policy))
-		response.rpc = forward->rpc = RPC_UNKNOWN; /* its key is neither done nor free */
-	if (is_server_fault)
-		response.rpc = forward->rpc = RPC_UNKNOWN;
+	response.has_failed = forward->facts.has_failed;
 	response.names_failure = forward->facts.names_failure && !is_natural;
-	response.has_rules = has_rules(policy->action);
 	response.has_key = policy_has_downstream_key(policy) && !is_natural;
 	response.was_uncertain = forward->was_uncertain;
+	return response;
+}
+
+/* Runs when the headers arrive, if the body turns out to be too large, and once it is read. */
+static void classify_with(struct forward *forward, struct str body)
+{
+	const struct policy *policy = forward->policy;
+	const struct http_answer *head = &forward->call.answer;
+	struct outcome_response response;
+
+	if (!forward->is_over)
+		forward->body_error = read_body_error(forward, body);
+	response = describe_response(forward);
 	forward->event = outcome_of_response(policy->statuses, &response);
-	if (forward->event == EVENT_LOST_SIGHT && !forward->was_uncertain)
-		forward->failure = is_server_fault ? REASON_SERVER_FAULT
-						   : outcome_doubt(policy->statuses, &response);
+	forward->is_doubted = false;
+	if (forward->event == EVENT_LOST_SIGHT && !forward->was_uncertain) {
+		forward->failure = outcome_doubt(policy->statuses, &response);
+		forward->is_doubted = forward->failure && !forward->has_error_class &&
+				      !policy_is_inbox(policy) &&
+				      (response.error || response.status >= 300);
+	}
 	if (forward->event == EVENT_SUCCEEDED && starts_job(forward))
 		forward->event = EVENT_ACCEPTED;
 	forward->invites_retry = outcome_invites_retry(policy->statuses, &response);
@@ -205,6 +222,11 @@ static void classify(struct forward *forward)
 		forward->event = EVENT_LOST_SIGHT;
 		forward->invites_retry = false;
 	}
+}
+
+static void classify(struct forward *forward)
+{
+	classify_with(forward, buf_str(&forward->answer_body));
 }
 
 static bool is_unframed_stream(const struct http_answer *head)
@@ -233,7 +255,11 @@ static void call_head(struct call *call)
 static bool call_data(struct call *call, struct str piece)
 {
 	struct forward *forward = call->owner;
+	const struct buf *body = &forward->answer_body;
 
+	/* The start of a large body is not kept, and only that shows a page. */
+	if (!forward->is_over && piece.len > body->max - body->len)
+		classify_with(forward, body->len ? buf_str(body) : piece);
 	if (!forward_data(forward, piece))
 		return false;
 	if (forward->is_unframed_stream)

@@ -67,7 +67,8 @@ static void write_job(struct json_writer *json, const struct store_job *job)
 static void write_response(struct json_writer *json, const struct store_operation *operation)
 {
 	const struct store_answer *answer = &operation->answer;
-	bool is_last_error = answer->status >= 400 && operation_is_open(operation->state);
+	bool is_last_error = (answer->status >= 400 && operation_is_open(operation->state)) ||
+			     record_is_doubted(operation);
 
 	if (is_last_error) {
 		json_name(json, "upstream_status");

@@ -1,7 +1,6 @@
 /* Matches a session's tools with the file's actions, and reads their results (see named.h). */
 #include "mcp/session/named.h"
 
-#include "core/rules/response.h"
 #include "gate/tool_lists.h"
 
 bool mcp_only_records(const struct mcp_session *session)
@@ -63,23 +62,4 @@ void mcp_named_check_tools(struct mcp_session *session, struct editor *editor, s
 		send(session->control_fd, notice.at, notice.len, MSG_NOSIGNAL | MSG_DONTWAIT);
 	buf_fini(&notice);
 	session->matched_actions = UINT64_MAX;
-}
-
-enum response_error mcp_result_denial(struct str result)
-{
-	struct span_cursor block = {.rest = SPAN_AT(result, "content")};
-	enum response_error structured, text = RESPONSE_NO_ERROR;
-	struct editor scratch;
-
-	if (!str_contains(result, STR("false")))
-		return RESPONSE_NO_ERROR;
-	editor_init(&scratch);
-	structured = response_denial(span_parse(&scratch, SPAN_AT(result, "structuredContent")));
-	if (span_next(&block))
-		text = response_denial(
-			span_parse(&scratch, span_text(&scratch, SPAN_AT(block.value, "text"))));
-	if (text && span_next(&block))
-		text = RESPONSE_NO_ERROR;
-	editor_fini(&scratch);
-	return structured && text != RESPONSE_SERVER_FAULT ? structured : text;
 }

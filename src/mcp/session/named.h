@@ -2,7 +2,6 @@
 #ifndef MCP_SESSION_NAMED_H
 #define MCP_SESSION_NAMED_H
 
-#include "core/rules/response.h"
 #include "mcp/session/session.h"
 
 /* Stored with a declared call's request: "1", or "key" for a business key of version 1. */
@@ -18,8 +17,5 @@ bool mcp_only_records(const struct mcp_session *session);
 
 /* For each page of tools/list. After the last, the wrapper prints the actions without a tool. */
 void mcp_named_check_tools(struct mcp_session *session, struct editor *editor, struct str result);
-
-/* As response_denial(), of a tool result's structured content or its only text. */
-enum response_error mcp_result_denial(struct str result);
 
 #endif

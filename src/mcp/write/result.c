@@ -101,9 +101,9 @@ static struct store_answer last_error(const struct mcp_call *call)
 
 struct str mcp_result_error_advice(const struct mcp_call *call)
 {
-	return call->own || !call->request->rules.has_unique
-		       ? STR("")
-		       : declared_error_advice(last_error(call).body, call->request->mem);
+	const struct store_answer answer = last_error(call);
+
+	return call->own ? STR("") : declared_error_advice(&answer, true, call->request->mem);
 }
 
 struct str mcp_quote_last_error(struct mcp_call *call)

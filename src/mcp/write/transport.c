@@ -1,5 +1,6 @@
 /* Sends a claimed write to the session's server, and classifies the response. */
 #include "gate/upstream/transport.h"
+#include "core/rules/denial.h"
 #include "core/text.h"
 #include "mcp/session/intercepted.h"
 #include "mcp/session/named.h"
@@ -238,32 +239,39 @@ static bool is_declared_failure(const struct forward *forward)
 		action->errors == TOOL_ERRORS_FINAL);
 }
 
+static struct outcome_response describe_response(struct forward *forward)
+{
+	struct outcome_response response = {.status = 200, .was_uncertain = forward->was_uncertain};
+	bool is_declared = classify_rpc_error(forward);
+	bool is_denial = http_line_value(forward->headers, STR(MCP_NAMED_HEADER)).len &&
+			 !forward->is_over && forward->status != MCP_STORED_UNCLEAR &&
+			 denial_is_in_result(buf_str(&forward->answer_body));
+
+	response.error = is_denial ? RESPONSE_DENIAL : RESPONSE_NO_ERROR;
+	if (forward->status == MCP_STORED_SIGN_IN)
+		response.rpc = RPC_NOT_SENT;
+	else if (!is_declared && !is_denial &&
+		 leaves_doubt(forward, mcp_named_lines_have_key(forward->headers)))
+		response.rpc = RPC_UNKNOWN;
+	else if (forward->status != MCP_STORED_RESULT)
+		response.rpc = RPC_REJECTED;
+	response.has_failed = is_declared_failure(forward);
+	return response;
+}
+
 void mcp_classify(struct forward *forward)
 {
-	struct str named = http_line_value(forward->headers, STR(MCP_NAMED_HEADER));
-	enum response_error denial =
-		named.len && !forward->is_over && forward->status != MCP_STORED_UNCLEAR
-			? mcp_result_denial(buf_str(&forward->answer_body))
-			: RESPONSE_NO_ERROR;
-	bool is_server_fault = denial == RESPONSE_SERVER_FAULT && !is_declared_failure(forward);
-	bool is_unclear =
-		!classify_rpc_error(forward) &&
-		(denial ? is_server_fault
-			: leaves_doubt(forward, mcp_named_lines_have_key(forward->headers)));
+	static const struct status_classes no_classes; /* the file's are for HTTP */
+	const struct outcome_response response = describe_response(forward);
+	const char *doubt = outcome_doubt(&no_classes, &response);
 
-	forward->invites_retry = forward->status == MCP_STORED_SIGN_IN;
-	if (forward->status == MCP_STORED_RESULT && !forward->facts.has_failed && !denial)
-		forward->event = EVENT_SUCCEEDED;
-	else if (forward->invites_retry)
-		forward->event = EVENT_NOT_SENT;
-	else /* an error says nothing about an earlier attempt */
-		forward->event =
-			is_unclear || forward->was_uncertain ? EVENT_LOST_SIGHT : EVENT_REFUSED;
-	if (is_unclear && !forward->failure)
-		forward->failure =
-			is_server_fault
-				? REASON_SERVER_FAULT
-				: "The server's response does not say whether the tool ran.";
+	forward->event = outcome_of_response(&no_classes, &response);
+	forward->invites_retry = outcome_invites_retry(&no_classes, &response);
+	forward->is_doubted = doubt && response.error;
+	if (response.rpc == RPC_UNKNOWN)
+		doubt = "The server's response does not say whether the tool ran.";
+	if (!forward->failure)
+		forward->failure = doubt;
 }
 
 /* The face does not stream, and sessions end their own calls at shutdown. */

@@ -145,7 +145,9 @@ static struct str advise_on_unknown(struct ending *it, const struct store_operat
 {
 	return record_is_left_to_client(write, operation_action(it->generation->settings, write))
 		       ? STR(TOOL_ERROR_ADVICE)
-		       : declared_error_advice(write->answer.body, &it->mem);
+		       : declared_error_advice(&write->answer,
+					       str_equal(write->method, STR(TOOL_CALL_METHOD)),
+					       &it->mem);
 }
 
 static void describe_next(struct store_command *command)

@@ -52,7 +52,8 @@ bool blocking_is_tool_error(const struct store_operation *record, const struct s
 {
 	return may_have_tool_error(record) && answer->is_kept &&
 	       (answer->status == MCP_STORED_TOOL_ERROR || answer->status == MCP_STORED_RPC_ERROR ||
-		answer->status == MCP_STORED_REJECTION);
+		answer->status == MCP_STORED_REJECTION ||
+		answer->status == MCP_STORED_RESULT); /* stored only with "ok": false */
 }
 
 int ledger_read_tool_error(struct ledger *ledger, struct store_operation *record)

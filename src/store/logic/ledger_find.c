@@ -126,7 +126,7 @@ static int read_error_status(struct ledger *ledger, struct store_operation *reco
 	int r = ledger->rows->answer_get(ledger, id_op(&record->id), &answer, &is_sealed);
 
 	record->answer.status =
-		answer.status >= 400 && !str_equal(record->method, STR(TOOL_CALL_METHOD))
+		!record->job.accepted_ms && !str_equal(record->method, STR(TOOL_CALL_METHOD))
 			? answer.status
 			: 0;
 	return r < 0 ? r : 0;

@@ -105,7 +105,7 @@ bool record_is_refusal(const struct store_operation *record)
 	       !outcome_is_inconclusive(record->answer.status);
 }
 
-/* Without rules a status such as 499 ends an operation as failed, although it proves nothing. */
+/* A recorded or older write can have failed with a status such as 499, which proves nothing. */
 static bool may_take_effect(const struct store_operation *record)
 {
 	if (record->state == STATE_FAILED)

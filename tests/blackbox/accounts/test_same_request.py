@@ -257,10 +257,10 @@ def test_a_random_key_that_failed_is_free_for_another_credential(gate, upstream,
     assert upstream.effects(path) == 1
 
 
-def test_a_failure_that_may_have_executed_blocks_another_credential(gate, upstream, path):
+def test_an_error_that_may_have_executed_blocks_another_credential(gate, upstream, path):
     key = str(uuid.uuid4())
     upstream.plan(path, answer(499))
-    assert gate.post(path, key, account='a').state == 'failed'
+    assert gate.post(path, key, account='a').state == 'unknown'
     assert (gate.post(path, key, account='b').slug, upstream.effects(path)) == ('credential-changed', 1)
 
 

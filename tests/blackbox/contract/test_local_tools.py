@@ -121,7 +121,7 @@ def test_name_makes_no_read_and_nothing_is_added_to_the_tools(shell, undeclared,
     ({}, {'result': ERROR}, 'outcome-unknown'),
     ({}, {'error': {'code': -32603, 'message': 'broken'}}, 'outcome-unknown'),
     ({}, {'error': {'code': -32602, 'message': 'invalid'}}, 'created'),
-    ({}, {'result': {'content': [], 'structuredContent': {'ok': False}}}, 'created'),
+    ({}, {'result': {'content': [], 'structuredContent': {'ok': False}}}, 'outcome-unknown'),
     ({'errors': 'final'}, {'result': ERROR}, 'created'),
     ({'succeeded_when': [{'at': '/structuredContent/id'}]}, {'result': {'content': []}}, 'outcome-unknown'),
     ({'succeeded_when': [{'at': '/structuredContent/id'}]}, {'result': {'structuredContent': {'id': 1}}}, 'replayed')])

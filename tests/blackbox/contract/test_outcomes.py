@@ -91,7 +91,9 @@ def write(gate, upstream, number):
 
 @pytest.mark.every_case
 @pytest.mark.parametrize('action, status, body, state', [
-    ('plain', 200, {'ok': False}, 'failed'),
+    ('plain', 200, {'ok': False}, 'unknown'),
+    ('plain', 202, {'success': False}, 'unknown'),
+    ('plain', 400, {'ok': False}, 'failed'),
     ('plain', 200, {'jsonrpc': '2.0', 'id': 1, 'error': {'code': 5}}, 'unknown'),
     ('plain', 500, {'error': 'down'}, 'unknown'),
     ('plain', 500, {'error': LARGE}, 'unknown'),
@@ -111,7 +113,7 @@ def write(gate, upstream, number):
     ('strict', 302, '/paid/7', 'completed'),
     ('strict', 303, '/payments/7', 'unknown'),
     ('status', 201, '<html>', 'completed'),
-    ('status', 201, {'ok': False}, 'failed'),
+    ('status', 201, {'ok': False}, 'unknown'),
     ('job', 202, {'id': 7, 'state': 'open'}, 'running'),
     ('job', 202, {'state': 'open'}, 'unknown'),
 ])
@@ -158,7 +160,7 @@ def test_lost_response(write):
 def test_dispatcher_reads_errors_in_the_body(write):
     # A response means the same on the background thread.
     first = write.plan('queued', document(200, ok=False)).send()
-    eventually(lambda: write.stored(first)['state'] == 'failed')
+    eventually(lambda: write.stored(first)['state'] == 'unknown')
 
 
 @pytest.mark.every_case

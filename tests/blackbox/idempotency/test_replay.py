@@ -95,17 +95,17 @@ def test_an_answer_without_content(gate, upstream, path, token, status):
     assert upstream.effects(path) == 1
 
 
-@pytest.mark.parametrize('status', [301, 302, 303, 307, 308])
+@pytest.mark.parametrize('status', [301, 303, 307, 308])
 def test_a_redirect_is_an_answer(gate, upstream, path, token, status):
     # Shows that a redirect is passed on and replayed, and that the gate never goes there.
-    upstream.plan(path, answer(status, body=b'', headers=[('Location', f'{path}-elsewhere')]))
+    upstream.plan(path, answer(status, body=b'', headers=[('Location', f'{path}-elsewhere/7')]))
     first, again = gate.post(path, token), gate.post(path, token)
     # The same request at another place: it was not carried out at this one.
     assert (first.status, first.state) == (status, 'failed' if status in (301, 307, 308) else 'completed')
-    assert first.one('Location') == again.one('Location') == f'{path}-elsewhere'
+    assert first.one('Location') == again.one('Location') == f'{path}-elsewhere/7'
     assert again.outcome == 'replayed'
     assert upstream.effects(path) == 1
-    assert upstream.seen(f'{path}-elsewhere') == []
+    assert upstream.seen(f'{path}-elsewhere/7') == []
 
 
 def test_no_coding_that_was_not_asked_for(gate, upstream, path, token):

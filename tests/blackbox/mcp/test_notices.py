@@ -143,8 +143,8 @@ def test_other_clients_keep_their_replays(host: Host, clock: Clock, client_kind:
 def test_approved_call_that_is_fetched_late(host: Host, clock: Clock, fails: bool) -> None:
     """A failure is not a write that was made."""
     host.use(clock)
-    client = connect(host, {'unique': {'per': 'content'}, 'approval': {'when': 'always'}})
-    result = {**MADE, 'isError': True, 'structuredContent': {'ok': False}} if fails else MADE
+    client = connect(host, {'unique': {'per': 'content'}, 'approval': {'when': 'always'}, 'errors': 'final'})
+    result = {**MADE, 'isError': True} if fails else MADE
     approve(host, operation(post(client, result, meta=NO_WAIT))['id'])
     eventually(lambda: ('failed' if fails else 'completed') in host.run('op', 'list').stdout)
     clock.advance(300)

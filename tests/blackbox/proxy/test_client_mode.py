@@ -120,15 +120,15 @@ def test_server_error_is_relayed_to_every_retry(gate, upstream, path, token, sta
 
 
 @pytest.mark.parametrize('behaviour', [LOGIN, half(201), half(500)])
-def test_redirect_or_partial_response_is_not_relayed(gate, upstream, number, token, behaviour):
+def test_only_a_whole_response_is_relayed(gate, upstream, number, token, behaviour):
     path = f'/locked/{number}'
     upstream.plan(path, behaviour)
-    first = gate.post(path, token, headers=SDK)
-    if behaviour is LOGIN:  # the request that was sent gets the upstream's response
-        assert (first.status, first.state) == (302, 'unknown')
+    first, retry = (gate.post(path, token, headers=SDK) for _ in range(2))
+    if behaviour is LOGIN:
+        assert (first.status, first.state) == (retry.status, retry.state) == (302, 'unknown')
     else:
         assert_problem(first, 504, 'outcome-unknown')
-    assert_problem(gate.post(path, token, headers=SDK), 409, 'outcome-unknown')
+        assert_problem(retry, 409, 'outcome-unknown')
     assert upstream.effects(path) == 1
 
 

@@ -14,7 +14,7 @@ from harness.upstream import answer, drop
 pytestmark = pytest.mark.idempotency_keys
 
 MUTATION = {'query': 'mutation { pay(invoice: "1") { id } }'}
-ERROR = {'message': 'no'}
+ERROR = {'message': 'no', 'locations': [{'line': 1, 'column': 12}]}
 GRPC = 'application/grpc-web+proto'
 MESSAGE = b'\0\0\0\0\x02\x08\x01'
 REGISTERED = {*range(400, 418), *range(421, 427), 428, 429, 431, 451}
@@ -70,6 +70,9 @@ def check(gate, upstream, path, token, state, **request):
     ({'errors': [ERROR]}, 'failed'),
     ({'errors': [{**ERROR, 'path': ['mutation Pay', 'pya']}], 'extensions': {}}, 'failed'),
     ([{'errors': [ERROR]}, {'errors': [ERROR]}], 'failed'),
+    ({'errors': [{'message': 'Something went wrong while executing your query.'}]}, 'unknown'),
+    ({'errors': [ERROR, {'message': 'HTTP exception', 'extensions': {'code': 'unexpected', 'path': '$'}}]}, 'unknown'),
+    ({'errors': [{**ERROR, 'locations': []}]}, 'unknown'),
     ({'errors': [ERROR], 'data': None}, 'unknown'),
     ({'errors': [ERROR], 'data': {'pay': None, '__typename': 'Mutation'}}, 'unknown'),
     ({'errors': [{**ERROR, 'path': ['pay']}]}, 'unknown'),
@@ -100,7 +103,7 @@ def test_only_graphql_errors_count(gate, upstream, number, token, route, request
     # Shows that a bulk import which lists its rejected rows under `errors` still completes.
     path = f'/{route}/{number}'
     upstream.plan(path, answer(200, [('Content-Type', media), ('Content-Encoding', 'gzip')],
-                               gzip.compress(b'{"errors": [{"row": 2}]}')))
+                               gzip.compress(b'{"errors": [{"row": 2, "locations": [{}]}]}')))
     assert gate.post(path, token, json=request_body).state == state
 
 
@@ -241,15 +244,17 @@ def test_sdk_receives_the_inconclusive_status(gate, upstream, number, token):
 
 @pytest.mark.parametrize('status, advice', [(499, 'human'), (507, 'human'), (419, 'new_key'), (422, 'new_key')])
 def test_inconclusive_status_never_advises_a_new_key(gate, upstream, path, token, tmp_path, status, advice):
-    # Shows that, without rules, the gateway and each client report a failure with the same advice.
+    # Shows that the gateway and each client give the same advice. Only the gateway can hold an unknown write.
+    state = 'unknown' if advice == 'human' else 'failed'
     upstream.always(path, answer(status))
     first = gate.post(path, token)
-    assert (first.status, first.state, gate.operation(first.operation)['retry']['advice']) == (status, 'failed', advice)
+    assert (first.state, gate.operation(first.operation)['retry']['advice']) == (state, advice)
     for speaker in ALL:
-        for origin in (upstream.url, f'http://127.0.0.1:{gate.port}'):
+        for origin, expected in (upstream.url, 'failed'), (f'http://127.0.0.1:{gate.port}', state):
             result = speaker.ask('send', journal=str(tmp_path / repr(speaker) / 'journal.db'), method='POST',
                                  task='t', step=repr(speaker), url=origin + path, json={}, wait=0)
-            assert (result['state'], result['retry']['advice']) == ('failed', advice), (speaker, origin)
+            advices = {'human', 'query'} if expected == 'unknown' else {advice}
+            assert result['state'] == expected and result['retry']['advice'] in advices, (speaker, origin)
 
 
 def test_zero_inside_an_invented_object_is_no_success(start_gate, upstream, token):

@@ -55,7 +55,7 @@ def test_statuses_that_say_nothing(gate, upstream, path, token, status):
     assert_unknown(gate, upstream, path, token, gate.post(path, token))
 
 
-@pytest.mark.parametrize('status', [509, 512, *range(520, 531), 599])
+@pytest.mark.parametrize('status', [499, 507, 508, 509, 512, *range(520, 531), 599])
 @pytest.mark.idempotency_keys
 def test_statuses_that_no_standard_has(gate, upstream, path, token, status):
     # Shows that what only proxies say, having lost sight of the service, is no proof that it did not act.
@@ -63,7 +63,7 @@ def test_statuses_that_no_standard_has(gate, upstream, path, token, status):
     assert_unknown(gate, upstream, path, token, gate.post(path, token))
 
 
-@pytest.mark.parametrize('status', [501, 505, 506, 507, 508, 510, 511])
+@pytest.mark.parametrize('status', [501, 505, 506, 510, 511])
 @pytest.mark.idempotency_keys
 def test_statuses_that_say_it_was_not_carried_out(gate, upstream, path, token, status):
     # Shows that the other registered ones of 5xx are final, as their standards have them.

@@ -134,8 +134,8 @@ def test_request_that_could_evade_the_route_is_rejected(start, file, plain):
 @pytest.mark.parametrize('has_key', [False, True])
 def test_definite_failure_takes_no_key(start, file, plain, has_key):
     agent, key = start(*file()), {'Idempotency-Key': 'order-1'} if has_key else {}
-    plain.plan('/pay', answer(402), answer(429), json_answer(200, {'ok': False}), json_answer(201, {'id': 'paid'}))
-    assert [agent.pay('A', key) for _ in range(5)] == [402, 429, 200, 'paid', 'paid']
+    plain.plan('/pay', answer(402), answer(429), json_answer(400, {'ok': False}), json_answer(201, {'id': 'paid'}))
+    assert [agent.pay('A', key) for _ in range(5)] == [402, 429, 400, 'paid', 'paid']
     assert len(plain.seen('/pay')) == 4
 
 

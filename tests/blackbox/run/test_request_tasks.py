@@ -102,9 +102,9 @@ def test_parallel_attempts_of_many_jobs_have_one_effect_each(start, plain):
 
 def test_failure_is_sent_again_and_unknown_write_holds_only_its_job(start, plain):
     worker = start()
-    plain.plan('/pay', answer(402, body=b'{}', works=False), json_answer(200, {'ok': False}), drop())
+    plain.plan('/pay', answer(402, body=b'{}', works=False), json_answer(400, {'ok': False}), drop())
     key = {'Idempotency-Key': 'k'}
-    assert [worker.send({**job(), **key}), worker.send({**job(), **key})] == [402, 200]
+    assert [worker.send({**job(), **key}), worker.send({**job(), **key})] == [402, 400]
     assert worker.send(job()).startswith('outcome-unknown') and worker.send(job()) == 'outcome-unknown'
     assert len(plain.seen()) == 3 and worker.send(job('other')) == 'obj_1'
 

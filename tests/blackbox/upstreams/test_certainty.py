@@ -80,7 +80,7 @@ def test_a_redirect_is_never_followed(gate, upstream, path, token):
     for status in (301, 302, 303, 307, 308):
         here = f'{path}-{status}'
         upstream.plan(here, answer(status, headers=[('Location', here)], body=b''))
-        assert gate.post(here, f'{token}-{status}').status == status
+        assert gate.post(here, f'{token}-{status}', headers={'User-Agent': 'OpenAI/JS 6.49.0'}).status == status
         assert len(upstream.seen(here)) == 1
 
 

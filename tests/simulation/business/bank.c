@@ -46,22 +46,17 @@ static void send_status(const struct call *call, int status, const char *headers
 		upstream_send(call->socket, status, headers, body);
 }
 
-static bool has_rules(const struct business_action *action)
-{
-	return action->unique_ms || action->lock || action->spends_budget || action->has_outbox;
-}
-
 /* `choice` selects a status that leaves the outcome open. Some do so only with a declaration. */
 static void send_error(const struct call *call, int choice)
 {
-	enum { WITH_ACTION = 5, WITH_RULES = 10 };
+	enum { WITH_ACTION = 5, WITH_KEY = 10 };
 	static const int statuses[ERROR_CHOICES] = {408, 500, 502, 503, 504, 422, 509,
 						    512, 524, 599, 302, 499, 507, 508};
 	const struct business_action *action = call->request->action;
 	int index = choice % ERROR_CHOICES, status = statuses[index];
 
 	if ((action->is_undeclared && (index == WITH_ACTION || declared.has_tools)) ||
-	    (index >= WITH_RULES && !has_rules(action)))
+	    (index >= WITH_KEY && is_unnamed(call->request)))
 		status = 502;
 	trace("upstream", "returns %d for #%d", status, call->request->number);
 	send_status(call, status, "", status == 422 ? "{\"error\":\"internal\"}" : "{}");

@@ -98,18 +98,45 @@ static void send_ok_false(const struct order *order, const char *cause)
 			.at);
 }
 
-/* A 200 leaves the outcome open if it misses `succeeded_when`, or reports a server's fault. */
+/* Each leaves the outcome open without any condition, under either kind of key. */
+static void send_doubtful(const struct order *order)
+{
+	static const char *const causes[] = {"\"statusCode\":504", "\"error\":\"fatal_error\"",
+					     "\"message\":\"Try later\""};
+	static const int statuses[] = {302, 499, 507, 508};
+	int number = order->request->number;
+	size_t choice = (size_t)(now() / MS + number), kind = contract.has_tools ? 0 : choice % 5;
+
+	if (kind < 2) {
+		count("upstream: reports a fault with ok: false");
+		send_ok_false(order, causes[choice % COUNT_OF(causes)]);
+	} else if (kind == 2) {
+		count("upstream: returns a doubtful status");
+		send_error(order, statuses[choice % COUNT_OF(statuses)], "unclear");
+	} else {
+		const char *body =
+			kind == 3 ? text_of("<h1>error-of-%d</h1>", number).at
+				  : jsonrpc(text_of("\"error\":{\"code\":-32603,\"message\":"
+						    "\"error-of-%d\"}",
+						    number)
+						    .at)
+					    .at;
+
+		count(kind == 3 ? "upstream: returns a page" : "upstream: returns an RPC error");
+		trace("upstream", "returns 200 with %s", kind == 3 ? "a page" : "an RPC error");
+		send_status(order, 200, body);
+	}
+}
+
+/* A 200 also leaves the outcome open if it misses `succeeded_when`. */
 static void send_unclear(const struct order *order, int choice)
 {
 	static const int statuses[] = {200, 500, 502, 503};
-	static const char *const causes[] = {"\"status\":504", "\"error\":\"gateway_timeout\"",
-					     "\"error\":{\"code\":\"internal_error\"}"};
 	bool lacks_condition = order->request->some_file & KEYED;
 	int status = lacks_condition ? 500 : statuses[choice % COUNT_OF(statuses)];
 
 	if (world.script->lines->option[OK_FALSE] && choice != 1) {
-		count("upstream: reports a fault with ok: false");
-		send_ok_false(order, causes[order->request->number % COUNT_OF(causes)]);
+		send_doubtful(order);
 	} else {
 		order->request->after.is_unconfirmed |= status == 200;
 		send_error(order, status, "unclear");
@@ -121,8 +148,8 @@ static void send_decline(const struct order *order)
 {
 	bool has_status = order->fault[FORBIDDEN] == 1;
 
-	if (!has_status && world.script->lines->option[OK_FALSE])
-		send_ok_false(order, "\"error\":\"invalid_timeout\"");
+	if (!has_status && !(contract.file & KEYED) && world.script->lines->option[OK_FALSE])
+		send_ok_false(order, "\"status\":\"declined\"");
 	else
 		send_error(order, has_status || contract.file & KEYED ? 402 : 200, "declined");
 }

@@ -7,6 +7,7 @@
 #include "gate/background/background.h"
 #include "gate/caller/header_check.h"
 #include "gate/caps.h"
+#include "gate/flow/declared/wording.h"
 #include "gate/view/summary.h"
 
 enum { DETAIL_MAX = 64 * 1024, NAME_SHOWN_MAX = 120 };
@@ -287,6 +288,12 @@ static void explain_difference(const struct request *request, const struct decla
 			out,
 			" Repeat the first request, or free its key to send this one too" FREE_KEY,
 			id);
+	else if (write->state == STATE_COMPLETED && !request->input.is_tool_call &&
+		 !wording_shows_effect(request))
+		buf_printf(out,
+			   " If the first request did nothing, declare its response in "
+			   "`failed_when`, and free its key" FREE_KEY,
+			   id);
 }
 
 struct str declared_capped_key(const struct request *request)

@@ -7,6 +7,7 @@
 #include "gate/flow/declared/wording.h"
 
 #include "base/text_file.h"
+#include "core/rules/denial.h"
 #include "core/text.h"
 #include "gate/flow/declared/declared.h"
 #include "gate/flow/declared/promise.h"
@@ -79,14 +80,26 @@ static const char *forbid_repeat(const struct request *request, const char *fact
 		.at;
 }
 
-/* A tool may report an error or a declined confirmation as an ordinary result. */
-static bool shows_effect(const struct request *request)
+/* A success status, even with an ID, may report an error or a declined payment. */
+bool wording_shows_effect(const struct request *request)
 {
-	const struct store_operation *write = &request->command.operation;
 	const struct action *action = request->policy.action;
 
-	return !request->policy.transport || write->reference.len || write->decided_by.len ||
+	return request->command.operation.decided_by.len ||
 	       (action && action->response.succeeded_when.count);
+}
+
+static const char *fact_of_success(const struct request *request)
+{
+	int status = request->command.operation.answer.status;
+
+	if (wording_shows_effect(request))
+		return "This write was already made";
+	if (request->policy.transport)
+		return "This write was already sent, and the tool returned a result";
+	return arena_printf(request->mem, "This write was already sent, and got status %d",
+			    status ? status : request->forward.status)
+		.at;
 }
 
 static const char *lead_by_state(const struct request *request, enum operation_state state)
@@ -95,12 +108,7 @@ static const char *lead_by_state(const struct request *request, enum operation_s
 
 	switch (state) {
 	case STATE_COMPLETED:
-		return forbid_repeat(
-			request,
-			shows_effect(request)
-				? "This write was already made"
-				: "This write was already sent, and the tool returned a result",
-			reference);
+		return forbid_repeat(request, fact_of_success(request), reference);
 	case STATE_RUNNING:
 		return forbid_repeat(request, "This write was already accepted, and is in progress",
 				     reference);
@@ -378,6 +386,39 @@ static const char *lead_of(const struct request *request, const struct request_r
 	}
 }
 
+struct store_answer wording_last_response(const struct request *request)
+{
+	const struct forward *forward = &request->forward;
+
+	if (!forward->is_doubted || forward->is_over)
+		return request->command.operation.answer;
+	return (struct store_answer){.status = forward->status,
+				     .body = buf_str(&forward->answer_body)};
+}
+
+struct str wording_error_condition(const struct store_answer *answer, bool is_tool,
+				   struct arena *mem)
+{
+	return is_tool || answer->status / 100 == 2 ? denial_condition(answer->body, is_tool, mem)
+						    : STR("");
+}
+
+/* A tool's refusal has this advice on a line of its own. */
+static struct str advise_on_error(const struct request *request, enum problem problem)
+{
+	const struct store_answer error = wording_last_response(request);
+	struct str condition = STR("");
+
+	if (problem_is_unknown(problem) && !request->policy.transport)
+		condition = wording_error_condition(&error, false, request->mem);
+	if (!condition.len)
+		return STR("");
+	return arena_printf(request->mem,
+			    "Only if its error proves that nothing happened, give the action "
+			    "`failed_when: [%.*s]` for later writes. ",
+			    STR_ARG(condition));
+}
+
 static void add_remedy(const struct request *request, struct request_result *result)
 {
 	/* The command has no verdict, so that pasting it unchecked resolves nothing. */
@@ -396,6 +437,7 @@ static void add_remedy(const struct request *request, struct request_result *res
 	struct problem_facts *problem = &result->problem;
 	const char *const *remedy = remedies[problem->problem];
 	struct str cause = str_from(problem->detail);
+	struct str advice = advise_on_error(request, problem->problem);
 	char id[OPERATION_ID_TEXT + 1];
 
 	if (!remedy[0] || (problem->problem == PROBLEM_RESPONSE_NOT_RETAINED && !request->declared))
@@ -411,8 +453,8 @@ static void add_remedy(const struct request *request, struct request_result *res
 	operation_id_write(&result->id, id);
 	cause.len -= str_ends_with(cause, STR("."));
 	problem->detail =
-		arena_printf(request->mem, "%.*s%s" FOR_OPERATOR "%s %s%s", STR_ARG(cause),
-			     cause.len ? ". " : "", remedy[0], id, remedy[1])
+		arena_printf(request->mem, "%.*s%s" FOR_OPERATOR "%.*s%s %s%s", STR_ARG(cause),
+			     cause.len ? ". " : "", STR_ARG(advice), remedy[0], id, remedy[1])
 			.at;
 }
 

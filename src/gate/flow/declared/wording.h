@@ -24,4 +24,14 @@ const char *wording_json_error(struct str body, struct arena *mem);
 const char *wording_unreadable_message(struct str message, const char *otherwise,
 				       struct arena *mem);
 
+/* The status and body of the request's own HTTP response, or else of the stored one. */
+struct store_answer wording_last_response(const struct request *request);
+
+/* The denial_condition() of a response, if `failed_when` would apply to it; or empty. */
+struct str wording_error_condition(const struct store_answer *answer, bool is_tool,
+				   struct arena *mem);
+
+/* Whether more than a success status, or a tool's result, shows that its write was made. */
+bool wording_shows_effect(const struct request *request);
+
 #endif

@@ -659,24 +659,27 @@ def failure_under_a_success_status_frees_the_key(job):
 
 
 @row()
-def ok_false_is_a_failure(job):
-    job.gets(200, {'ok': False})
-    job.is_replayed(job.is_sent())
+def ok_false_is_unknown(job):
+    for number, body in enumerate([
+            {'ok': False}, {'ok': False, 'error': 'fatal_error'}, {'ok': False, 'statusCode': 500},
+            {'ok': False, 'status': 'timeout'}, {'ok': False, 'error': 'ServiceUnavailable'},
+            {'ok': False, 'error_code': 504}, {'success': False, 'message': 'Request error: read timed out'},
+            {'success': False, 'errors': [{'code': 10013}]}]):
+        assert job.gets(200, body, invoice=(invoice := f'{job.invoice}-{number}')).body == body
+        job.is_refused('outcome-unknown', 'failed_when', invoice=invoice)
 
 
 @row()
-def ok_false_with_a_timeout_is_unknown(job):
-    for number, error in enumerate([{'type': 'timeout'}, {'status': 500}, 'internal_error']):
-        job.gets(200, {'ok': False, 'error': error}, invoice=(invoice := f'{job.invoice}-{number}'))
-        job.is_refused('outcome-unknown', invoice=invoice)
-    job.gets(200, {'ok': False, 'error': 'invalid_timeout'})
-    job.is_sent()
+def operator_ends_the_hold_after_ok_false(job):
+    first = job.gets(200, {'ok': False, 'error': 'no_channel'})
+    assert 'op resolve' in job.is_refused('outcome-unknown', '/error, is: "no_channel"}]').text
+    job.resolve(first, '--did-not')
+    job.is_replayed(job.is_sent())
 
 
 @row('mcp', second={'errors': 'final'})
-def tool_error_with_a_timeout_is_unknown(job):
+def tool_error_with_ok_false_is_unknown(job):
     job.gets(400, {'ok': False, 'error': {'type': 'not_found'}})
-    job.gets(500, TIMED_OUT)
     job.is_refused('outcome-unknown')
     job.gets(500, TIMED_OUT, name=job.name + '_2')
     job.is_sent(name=job.name + '_2')

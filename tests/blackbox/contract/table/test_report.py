@@ -138,9 +138,9 @@ def test_advice(start, kind):
     assert summary == '8 writes, 1 replayed, 4 with a gateway error'
     lines = re.sub(r'\. (See|On the gateway, see) `.*', '', report)
     for line in (r'/pay: replayed, although.* from \w+ ago.*memo\. The new values were discarded$',
-                 r'/pay: .*amount\. Add that to `by`.*`may_differ`.*\. Only if the first write did nothing, '
-                 r'add `failed_when` and use op repeat --free-key$',
-                 r'/checked: .*text\. Add that to .*Only if the first write did nothing, use op repeat',
+                 r'/pay: .*amount\. Only if the first write did nothing, add `failed_when` and use op repeat '
+                 r'--free-key\. Otherwise add the field to `by` .*`may_differ` for one$',
+                 r'/checked: .*text\. Only if the first write did nothing, use op repeat --free-key\. Otherwise',
                  r"/post: .*only an attempt's first request.*mark generated fields `server_assigned`$",
                  r'(?i)other-caller.*(header Authorization|variable API_TOKEN).*same_user: true`$'):
         assert re.search(line, lines, re.M), report
@@ -154,10 +154,18 @@ def test_advice_finishes_a_restarted_job(start, kind):
     end(job)
     job.is_refused('request-differs', head='fix-2')
     _, report = end(job)
-    [field] = re.findall(r'It differs in (\w+)\. Add that to `by` for two writes, or to `may_differ`', report)
+    [field] = re.findall(r'It differs in (\w+)\. .* add the field to .*`may_differ`', report)
     job.entrance.actions['post'] = {**ACTIONS['post'], 'may_differ': [field]}
     job.entrance.restart()
     job.is_replayed(write, head='fix-3')
+
+
+@everywhere
+def test_ok_false_gets_a_condition_on_its_error(start, kind):
+    job = start(kind, 'pay')
+    job.gets(200, {'ok': False, 'error': 'no_channel'})
+    _, report = end(job)
+    assert re.search(r'op resolve.*`failed_when: \[{at: \S*/error, is: "no_channel"}]`', report), report
 
 
 @everywhere

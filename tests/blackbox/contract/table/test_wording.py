@@ -18,6 +18,7 @@ ACTIONS = {
     'locked': {'unique': {'by': ['invoice', 'amount']}, 'fields': INVOICE | {'amount': {'type': 'integer'}},
                'lock': {'on': ['invoice']}},
     'keyed': {},
+    'checked': {'unique': BY_INVOICE, 'succeeded_when': [{'at': '/id'}]},
     'deploy': {'unique': {'per': 'content'}},
     'confirmed': {'unique': BY_INVOICE, 'failed_when': [{'at': '/message', 'contains': 'Not deployed'}]},
     'transfer': {'unique': {'per': 'content'}, 'approval': ALWAYS},
@@ -47,11 +48,26 @@ def begins(refusal, lead):
     return remedy
 
 
+def already_sent(gateway) -> str:
+    return 'This write was already sent, and ' + (
+        'the tool returned a result' if 'mcp' in gateway.features else 'got status 201')
+
+
+def test_only_succeeded_when_shows_that_a_write_was_made(gateway):
+    job = Job(gateway, 'pay', '')
+    job.gets(201, {'status': 'declined'})
+    begins(job.is_refused('request-differs', amount=490), already_sent(gateway) + '. Do not')
+    job = Job(gateway, 'checked', '')
+    job.is_sent()
+    begins(job.is_refused('request-differs', amount=490), 'This write was already made (')
+
+
 def test_finished_write(gateway):
     job, key = Job(gateway, 'pay', ''), new_key()
     first = job.is_sent(key=key)
-    made = f'This write was already made ({first.body["id"]}). Do not send it again, or change its ID.'
-    assert 'may_differ' in begins(job.is_refused('request-differs', amount=490), made)
+    sent = f'{already_sent(gateway)} ({first.body["id"]}). Do not send it again, or change its ID.'
+    remedy = begins(job.is_refused('request-differs', amount=490), sent)
+    assert 'may_differ' in remedy and 'failed_when' in remedy
     other = job.is_another_callers(first, token=RENEWED)
     assert 'same_user' in begins(other, 'This write was already submitted by another caller')
     changed = 'the variable API_TOKEN' if 'local' in gateway.features else 'the header Authorization'

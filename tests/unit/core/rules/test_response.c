@@ -196,49 +196,33 @@ static enum response_error error_of(const char *body)
 	return error;
 }
 
-/* Each counts at the top level and inside `error`, and only beside a denial of success. */
-static void check_denial(const char *members, enum response_error expected)
+static void test_denial_proves_nothing(void **state)
 {
-	char top[256], inner[256], success[256];
-
-	snprintf(top, sizeof(top), "{\"ok\": false, %s}", members);
-	snprintf(inner, sizeof(inner), "{\"success\": false, \"error\": {%s}}", members);
-	snprintf(success, sizeof(success), "{\"ok\": true, %s}", members);
-	if (error_of(top) != expected || error_of(inner) != expected || error_of(success))
-		fail_msg("%s", members);
+	assert_int_equal(error_of("{\"ok\": false}"), RESPONSE_DENIAL);
+	assert_int_equal(error_of("{\"success\": false, \"error\": \"invalid\"}"), RESPONSE_DENIAL);
+	assert_int_equal(error_of("{\"ok\": true, \"status\": 500}"), RESPONSE_NO_ERROR);
+	assert_int_equal(error_of("{\"data\": {\"ok\": false}}"), RESPONSE_NO_ERROR);
 }
 
-static void test_timeout_proves_no_failure(void **state)
+static bool is_page(const char *type, const char *body)
 {
-	static const char *const faults[] = {
-		"\"status\": 500",
-		"\"status\": \"503\"",
-		"\"code\": 599",
-		"\"code\": \"ETIMEDOUT\"",
-		"\"code\": \"DEADLINE_EXCEEDED\"",
-		"\"code\": \"upstream_timed_out\"",
-		"\"type\": \"TimeoutError\"",
-		"\"type\": \"server_error\", \"code\": \"invalid_state\"",
-		"\"error\": \"internal_error\"",
-		"\"error\": \"service_unavailable\"",
-	};
-	static const char *const failures[] = {
-		"\"status\": 499",
-		"\"status\": 600",
-		"\"code\": 5003",
-		"\"code\": -500",
-		"\"error\": 500",
-		"\"code\": \"invalid_timeout\"",
-		"\"type\": \"InvalidInternalId\"",
-		"\"error\": \"timeout must be positive\"",
-		"\"message\": \"timeout\"",
-		"\"data\": {\"status\": 500}",
-	};
+	return response_is_page(str_from(type), str_from(body));
+}
 
-	for (size_t i = 0; i < sizeof(faults) / sizeof(faults[0]); i++)
-		check_denial(faults[i], RESPONSE_SERVER_FAULT);
-	for (size_t i = 0; i < sizeof(failures) / sizeof(failures[0]); i++)
-		check_denial(failures[i], RESPONSE_REFUSAL);
+static void test_page_starts_with_markup(void **state)
+{
+	assert_true(is_page("Text/HTML; charset=utf-8", "\xef\xbb\xbf\r\n <h1>Maintenance</h1>"));
+	assert_true(is_page("application/xhtml+xml", "<?xml version=\"1.0\"?><html/>"));
+	assert_true(is_page("application/json", "<!-- proxy --><body>"));
+	assert_true(is_page("", "<title>Sign in</title>"));
+	assert_true(is_page("text/plain", "<!DOCTYPE html>"));
+	assert_false(is_page("text/html", "OK"));
+	assert_false(is_page("text/html", "{\"html\": \"<p>\"}"));
+	assert_false(is_page("text/html", "<3"));
+	assert_false(is_page("text/html", "<"));
+	assert_false(is_page("text/html", ""));
+	assert_false(is_page("application/xml", "<order id=\"7\"/>"));
+	assert_false(is_page("text/plain", "<id-7@mail.example>"));
 }
 
 int main(void)
@@ -252,7 +236,8 @@ int main(void)
 		cmocka_unit_test(test_no_value_meets_no_condition),
 		cmocka_unit_test(test_any_condition_is_enough),
 		cmocka_unit_test(test_memory),
-		cmocka_unit_test(test_timeout_proves_no_failure),
+		cmocka_unit_test(test_denial_proves_nothing),
+		cmocka_unit_test(test_page_starts_with_markup),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
