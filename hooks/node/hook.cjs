@@ -766,7 +766,8 @@ function addProxy(env) {
     if (!(name in env) && (isRunsFile(value) || isRunsSwitch(name, value))) env[name] = value;
   }
   const java = JAVA_OPTIONS.exec(inherited.JAVA_TOOL_OPTIONS);
-  if (java && !JAVA_OPTIONS.test(env.JAVA_TOOL_OPTIONS)) env.JAVA_TOOL_OPTIONS = `${java[0]} ${env.JAVA_TOOL_OPTIONS || ''}`.trim();
+  const own = env.JAVA_TOOL_OPTIONS || '';
+  if (java && !JAVA_OPTIONS.test(own)) env.JAVA_TOOL_OPTIONS = `${java[0]} ${own}`.trim();
   addNoProxy(env);
 }
 

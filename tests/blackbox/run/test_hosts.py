@@ -78,3 +78,12 @@ def test_only_hosts_lead_to_a_credential_or_a_shared_server(shell: Shell, plain:
     for name in SPELLINGS[:2]:
         pay(run, f'http://{name}:{plain.port}')
     assert 'no request was intercepted' in run.end() and not any(seen.get('Authorization') for seen in plain.seen())
+
+
+def test_listed_spellings_are_different_tenants_under_preserve_host(shell: Shell, plain: Upstream) -> None:
+    """Stored writes have the name that their client used. The retry is refused, and is not sent."""
+    run = shell.open(*protect(shell, plain, unique=BY_INVOICE,
+                              upstream={'hosts': list(SPELLINGS[:2]), 'preserve_host': True}))
+    pay(run, plain.url)
+    assert run.curl('--json', '{"invoice": 7}', f'http://localhost:{plain.port}/x')[0] == 422
+    assert plain.effects() == 1
