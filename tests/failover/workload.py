@@ -16,7 +16,7 @@ TIMEOUT_SECONDS = 10
 GENERATION = 250  # keys that share locks and a budget: an unknown operation blocks its lock for good
 
 TEXT = {'type': 'string', 'required': True}
-MONEY = {'type': 'money', 'currency': 'EUR', 'required': True, 'minimum': 1}
+MONEY = {'type': 'money', 'currency': 'EUR', 'unit': 'minor', 'required': True, 'minimum': 1}
 LOCK = {'on': ['lock'], 'scope': 'global', 'fencing': 'Fence'}
 ACTIONS = {name: {'route': f'POST /{name}', 'fields': {'key': TEXT, **fields}, **rules} for name, fields, rules in [
     ('outbox', {}, {'dispatch': 'outbox'}),

@@ -81,7 +81,8 @@ def test_a_request_that_breaks_a_rule(sdk, start, upstream, code):
         'reference-mutable': {'fields': {text: {'type': 'reference'}}},
         'version-mismatch': {'fields': {text: needed(), number: {'type': 'integer'}},
                              'lock': {'on': [text], 'version': number}},
-        'budget-unknown': {'fields': {text: needed(), number: {'type': 'money', 'currency': 'USD', 'required': True}},
+        'budget-unknown': {'fields': {text: needed(),
+                                      number: {'type': 'money', 'currency': 'USD', 'unit': 'minor', 'required': True}},
                            'budget': {'of': text, 'amount': number}},
     }
     assert_rejected(sdk.write(start(rules[code]), 'key'), code)

@@ -293,6 +293,23 @@ static void check_summary(struct reading *reading, const struct action_draft *dr
 	}
 }
 
+/* The approver is shown every amount, so this is not only about `over`. */
+static void check_units(struct reading *reading, struct place place, struct str parent,
+			const struct action_field *fields, size_t count)
+{
+	char shown[QUOTE_SIZE];
+
+	for (size_t i = 0; i < count; i++) {
+		struct str name = fields[i].name.len ? fields[i].name : parent;
+
+		if (fields[i].lacks_unit)
+			report_add(reading->report, place, MEND_UNIT,
+				   "approval reads the money field `%s`, which has no `unit`",
+				   quote(shown, name));
+		check_units(reading, place, name, fields[i].fields, fields[i].field_count);
+	}
+}
+
 int check_approval(struct reading *reading, struct action_draft *draft)
 {
 	struct rule_approval *approval = &draft->action.approval;
@@ -306,6 +323,8 @@ int check_approval(struct reading *reading, struct action_draft *draft)
 			   "inbox cannot be combined with approval");
 	check_people(reading, draft);
 	check_summary(reading, draft);
+	check_units(reading, draft_place(draft, "approval"), STR(""), draft->action.fields,
+		    draft->action.field_count);
 	r = check_when(reading, draft);
 	if (r < 0 || reading_errors(reading) > before)
 		return r;

@@ -37,6 +37,8 @@ static int resolve_amount(struct reading *reading, const struct action_draft *dr
 	if (!naming.field || naming.field->type != FIELD_MONEY)
 		return reject(reading, item, "has an `amount` that is not a money field",
 			      "use a field of type money");
+	if (naming.field->lacks_unit)
+		return reject(reading, item, "reads a money field that has no `unit`", MEND_UNIT);
 	if (naming.field->is_secret)
 		return reject(reading, item, "reports what is used, so its amount cannot be secret",
 			      "remove secret from the field, or remove the cap");

@@ -116,6 +116,7 @@ static void put_together(struct checking *checking)
 	field->choices = draft->choices.values;
 	field->choice_count = draft->choices.count;
 	field->is_major = draft->unit == DRAFT_MAJOR;
+	field->lacks_unit = field->type == FIELD_MONEY && !is_given(checking, "unit");
 	field->fields = draft->fields.fields;
 	field->field_count = draft->fields.count;
 	field->keeps_unknown = draft->unknown_fields == DRAFT_KEEP;
@@ -242,21 +243,6 @@ static void check_currency(struct checking *checking)
 	} else {
 		field->currency = currency;
 	}
-}
-
-/* If the API takes whole euros, the default makes a cap or an `over` 100 times too high. */
-static void warn_of_default_unit(struct checking *checking)
-{
-	const struct node *map = checking->draft->map;
-	struct str name = checking->field->name;
-
-	if (checking->field->type == FIELD_MONEY && !is_given(checking, "unit") &&
-	    !map->is_inherited)
-		reading_warn_to(
-			WARN_WRAPPER, checking->reading, map->place,
-			"add `unit: minor` if the API takes cents, or else `unit: major`",
-			"%.*s has no `unit`, so caps, approvals and summaries take 4900 as 49.00",
-			STR_ARG(name.len ? name : STR("a money item")));
 }
 
 /* An array whose items are not described holds any. */
@@ -397,7 +383,6 @@ int check_field(struct reading *reading, struct field_draft *draft, const struct
 	check_unknown_fields(&checking);
 	check_bounds(&checking);
 	check_currency(&checking);
-	warn_of_default_unit(&checking);
 	r = describe_items(&checking);
 	if (r == 0 && !draft->is_wrong)
 		r = check_values(&checking);

@@ -11,6 +11,9 @@
 
 enum { PART_WRONG = 1 };
 
+/* If the API takes whole euros, a wrong guess makes a limit 100 times too high. */
+#define MEND_UNIT "add `unit: minor` to that field if the API takes cents, or else `unit: major`"
+
 /* One name of a rule. */
 struct naming {
 	struct reading *reading;

@@ -220,7 +220,7 @@ const struct setting setting_action_rows[] = {
 	 .range = "minor | major",
 	 .example = "minor",
 	 .help = "For money, whether amounts are in minor units (4900) or major units (49.00). "
-		 "Defaults to minor."},
+		 "Required by an approval, cap or budget, and otherwise minor."},
 	{.name = FIELD_PREFIX "server_assigned",
 	 .kind = KIND_BOOL,
 	 .at = IN_FIELD(field.is_server_assigned),
@@ -429,8 +429,7 @@ const struct setting setting_action_rows[] = {
 	 .at = IN_ACTION(action.downstream_key.header),
 	 .example = "Idempotency-Key",
 	 .help = "Header in which the upstream accepts an idempotency key, which makes resending "
-		 "safe. The gateway generates the value, unless a profile sets this or `from` is "
-		 "`client`. Defaults to the upstream's downstream_key."},
+		 "safe. See also `from`. Defaults to the upstream's downstream_key."},
 	{.name = ACTION_PREFIX "downstream_key.field",
 	 .kind = KIND_MEMBER,
 	 .at = IN_ACTION(action.downstream_key.field),

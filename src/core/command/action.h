@@ -72,6 +72,7 @@ struct action_field {
 	struct str currency_field; /* the member beside it that holds the code; or empty */
 	struct str currency;	   /* a fixed code; or empty */
 	bool is_major;		   /* unit: major (49.00); else minor (4900) */
+	bool lacks_unit;	   /* the file states neither */
 	struct currency_digits currency_digits; /* of the action's upstream */
 
 	/* object, and array (one: what each item is); NULL: whatever is in it */

@@ -14,7 +14,7 @@ from durability.test_signals import data_in_memory  # noqa: F401 (fixture)
 
 
 TEXT = {'type': 'string', 'required': True}
-MONEY = {'amount': {'type': 'money', 'currency': 'EUR', 'required': True}}
+MONEY = {'amount': {'type': 'money', 'currency': 'EUR', 'unit': 'minor', 'required': True}}
 ACTIONS = {
     'deploy': {'route': 'POST /deploy', 'fields': {'service': TEXT},
                'lock': {'on': ['service'], 'held': 'queue'}},

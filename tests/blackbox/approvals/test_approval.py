@@ -13,7 +13,7 @@ from harness.versions import differs, pending, status_url
 from harness.waiting import eventually
 
 FIELDS = {
-    'amount': {'type': 'money', 'currency': 'currency', 'required': True},
+    'amount': {'type': 'money', 'currency': 'currency', 'unit': 'minor', 'required': True},
     'currency': needed(),
     'invoice': needed(),
     'memo': text(secret=True),

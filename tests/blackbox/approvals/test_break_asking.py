@@ -13,7 +13,7 @@ pytestmark = pytest.mark.slow
 
 PLACE = {'when': [{'field': 'place', 'is': 'production'}]}
 ANY = {'place': {'type': 'any'}}
-EUR = {'amount': {'type': 'money', 'currency': 'EUR'}}
+EUR = {'amount': {'type': 'money', 'currency': 'EUR', 'unit': 'minor'}}
 
 
 def action(name, fields, approval, **more):

@@ -79,7 +79,7 @@ CASES = {
         'fields: {title: {type: string}, event: {type: string}}, unique: {by: [event]}',
         [Step({'title': 'Door jams', 'event': ''}, {'slug': 'business-key-missing'})], 0),
     'form-payment': (
-        'fields: {amount: {type: money, currency: currency}, currency: {type: string}}, '
+        'fields: {amount: {type: money, currency: currency, unit: minor}, currency: {type: string}}, '
         'approval: {when: [{field: amount, over: 100000}]}',
         [Step(b'amount=500&currency=eur', SENT, headers=FORM),
          Step(b'amount=250000&currency=eur', HELD, headers=FORM)], 1),

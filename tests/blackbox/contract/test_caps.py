@@ -337,14 +337,23 @@ def test_caps_that_could_not_hold_do_not_load(upstream, tmp_path):
         assert checked.returncode and text in checked.stderr, checked.stderr
 
 
-def test_amount_without_a_unit_gets_one_warning(upstream, tmp_path):
-    for unit, warnings in ({}, 1), ({'unit': 'minor'}, 0), ({'unit': 'major'}, 0):
-        fields = {'order': {'type': 'object', 'fields': {'total': {'type': 'money', 'currency': 'EUR', **unit}}}}
-        caps = [EUR | {'amount': '/order/total', 'per': per} for per in ('hour', 'day')]
-        for rule in {'caps': caps}, {'caps': [{'writes': 1, 'per': 'day'}]}:
-            (tmp_path / 'file.yaml').write_text(file(upstream, {'pay': action('pay', fields=fields, **rule)}))
-            checked = command('config', 'check', tmp_path / 'file.yaml')
-            assert (checked.returncode, checked.stderr.count('total has no `unit`')) == (0, warnings), checked.stderr
+@pytest.mark.parametrize('rule, is_read', [
+    ({'caps': [EUR | {'amount': '/order/total', 'per': 'day'}]}, True),
+    ({'approval': {'when': [{'field': '/order/total', 'over': 100000}]}}, True),
+    ({'approval': {'when': 'always'}}, True),
+    ({'budget': {'of': 'wallet', 'amount': '/order/total'}}, True),
+    ({'opens_budget': {'amount': '/order/total', 'id': 'response/id'}}, True),
+    ({'caps': [{'writes': 1, 'per': 'day'}]}, False),
+])
+def test_amount_that_a_rule_reads_needs_a_unit(upstream, tmp_path, rule, is_read):
+    for unit in {}, {'unit': 'minor'}, {'unit': 'major'}:
+        total = {'type': 'money', 'currency': 'EUR', 'required': True, **unit}
+        fields = {'wallet': {'type': 'string', 'required': True},
+                  'order': {'type': 'object', 'required': True, 'fields': {'total': total}}}
+        (tmp_path / 'file.yaml').write_text(file(upstream, {'pay': {'route': 'POST /pay', 'fields': fields, **rule}}))
+        checked = command('config', 'check', tmp_path / 'file.yaml')
+        assert (checked.returncode, checked.stderr.count('no `unit`')) == \
+            ((2, 1) if is_read and not unit else (0, 0)), checked.stderr
 
 
 def test_guides_file_counts_cents_of_one_currency(start_gate, upstream):

@@ -19,7 +19,7 @@ Start = Callable[..., Gate]
 NO_HOLD = {'per': 'content', 'hold': '0s'}
 SEARCH = {'get': '/find?op={operation}', 'found': {'status': 200}, 'absent': {'status': 404}}
 MONEY = {'order': {'type': 'string', 'required': True},
-         'amount': {'type': 'money', 'currency': 'EUR', 'required': True}}
+         'amount': {'type': 'money', 'currency': 'EUR', 'unit': 'minor', 'required': True}}
 
 
 def file(url: str, server: dict[str, Any] | None = None, name: str = 'mail', **action: Any) -> dict[str, Any]:

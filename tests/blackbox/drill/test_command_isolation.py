@@ -58,7 +58,7 @@ def test_approval_applies_and_nobody_is_told(user):
 @pytest.mark.slow
 def test_budget_applies_to_the_first_run(user):
     """No payment has opened one, so the refund is not sent."""
-    fields = {'amount': {'type': 'money', 'currency': 'EUR', 'required': True},
+    fields = {'amount': {'type': 'money', 'currency': 'EUR', 'unit': 'minor', 'required': True},
               'payment': {'type': 'string', 'required': True}}
     user.configure(actions={
         'pay': {'route': PAY, 'fields': fields, **BY_PAYMENT, 'opens_budget': {'id': '/id', 'amount': 'amount'}},

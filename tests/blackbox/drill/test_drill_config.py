@@ -156,11 +156,11 @@ def test_an_action_needs_a_key_where_other_writes_do_not(tmp_path):
 def test_a_budget_with_a_constrained_id(tmp_path, kind):
     # Shows that the mock returns an ID that the spending action accepts.
     text = PLAIN.replace('string', kind) + textwrap.indent(textwrap.dedent("""\
-            amount: {type: money, currency: USD, required: true}
+            amount: {type: money, currency: USD, unit: minor, required: true}
           budget: {of: payment_id, amount: amount}
         payments.create:
           route: POST /v1/payments
-          fields: {amount: {type: money, currency: USD, required: true}}
+          fields: {amount: {type: money, currency: USD, unit: minor, required: true}}
           opens_budget: {id: /id, amount: amount}
         """), '  ')
     status, actions = rehearse(written(tmp_path, text), tmp_path)
@@ -210,12 +210,12 @@ def test_a_job_with_global_rules(tmp_path):
 def test_a_budget_in_a_fixed_currency(tmp_path):
     # Shows that the budget is opened in the currency that its spender requires.
     text = PLAIN + textwrap.indent(textwrap.dedent("""\
-            amount: {type: money, currency: USD, required: true}
+            amount: {type: money, currency: USD, unit: minor, required: true}
           budget: {of: payment_id, amount: amount}
         payments.create:
           route: POST /v1/payments
           fields:
-            amount: {type: money, currency: currency, required: true}
+            amount: {type: money, currency: currency, unit: minor, required: true}
             currency: {type: string, required: true}
           opens_budget: {id: /id, amount: amount}
         """), '  ')

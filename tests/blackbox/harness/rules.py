@@ -30,7 +30,8 @@ def needed(**more):
 
 
 def money(**more):
-    return {'amount': {'type': 'money', 'currency': 'currency', 'required': True, 'minimum': 1, **more},
+    return {'amount': {'type': 'money', 'currency': 'currency', 'unit': 'minor', 'required': True, 'minimum': 1,
+                       **more},
             'currency': needed()}
 
 

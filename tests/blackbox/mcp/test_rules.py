@@ -111,7 +111,7 @@ def test_lock_queues_writes_in_order(host, mail):
 
 
 def test_budget_limits_spending(host, mail):
-    amount = {'amount': {'type': 'money', 'currency': 'EUR', 'required': True}}
+    amount = {'amount': {'type': 'money', 'currency': 'EUR', 'unit': 'minor', 'required': True}}
     client = mail(general={'actions': {
         'pay': {'tool': 'mail/typed', 'fields': amount, **PER_CONTENT,
                 'opens_budget': {'id': '/structuredContent/id', 'amount': 'amount'}},

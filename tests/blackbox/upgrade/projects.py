@@ -20,7 +20,7 @@ from harness.upstream import Upstream, answer, drop
 from .record import recorded_release, without_owner
 
 FIXTURE = pathlib.Path(__file__).with_name('projects-0.3.0.tar.xz')
-MONEY = {'type': 'money', 'currency': 'EUR', 'required': True}
+MONEY = {'type': 'money', 'currency': 'EUR', 'unit': 'minor', 'required': True}
 UNIQUE = {'by': ['invoice'], 'for': 'forever'}
 ACTIONS = {
     'pay': {'route': 'POST /pay', 'fields': {'invoice': {'type': 'string'}, 'amount': MONEY}, 'unique': UNIQUE,

@@ -104,7 +104,8 @@ static const char *approval_change(enum approval_condition approval)
 static const char *with_fields(const char *text, const struct business_action *action)
 {
 	ADD(text, "unknown_fields: keep");
-	ADD(text, "fields: {amount: {type: money, currency: currency, required: true},");
+	ADD(text,
+	    "fields: {amount: {type: money, currency: currency, unit: minor, required: true},");
 	ADD(text, "  currency: {type: string, required: true}, item: {type: integer},");
 	ADD(text, "  version: {type: integer}, payment: {type: string, required: true}%s}",
 	    is_tool(action) ? ", " TOOL_FIELDS : "");

@@ -281,7 +281,7 @@ static const char *with_rules(const char *text, const struct contract_action *ac
 		ADD(text, "  wallet: {type: string, required: true},");
 	if (action->route.has_marker)
 		ADD(text, "  text: {type: string},");
-	ADD(text, "  amount: {type: money, currency: EUR, required: true}}");
+	ADD(text, "  amount: {type: money, currency: EUR, unit: minor, required: true}}");
 	ADD(text, "unknown_fields: keep");
 	if (action->opens_budget)
 		ADD(text, "opens_budget: {id: response%s/%s, amount: amount}", result,
@@ -361,7 +361,7 @@ static const char *declaration_of(const struct contract_action *action, int flag
 		ADD(text, "dispatch: outbox");
 	if (action->route.deduplicates)
 		ADD(text, "downstream_key: {header: %s, for: 23h%s}", upstream_key_header(action),
-		    action->forwards_key ? ", from: client" : "");
+		    action->forwards_key ? "" : ", from: gateway");
 	if (action->route.has_marker)
 		ADD(text, "marker: {at: /text, append: ' {marker}'}");
 	if ((is_rule_action(action) && !action->has_upload) || caps_need_amount()) {

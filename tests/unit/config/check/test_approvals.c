@@ -16,18 +16,19 @@ struct trial {
 	struct arena mem;
 };
 
-static const char fields[] = "    fields:\n"
-			     "      amount: {type: money, currency: currency, required: true}\n"
-			     "      currency: {type: string, required: true}\n"
-			     "      note: {type: string}\n"
-			     "      environment: {type: string, enum: [production, staging]}\n"
-			     "      count: {type: integer}\n"
-			     "      rate: {type: decimal}\n"
-			     "      force: {type: boolean}\n"
-			     "      card: {type: string, secret: true}\n"
-			     "      inner: {type: object, unknown_fields: keep, fields: {pin: "
-			     "{type: string, secret: true}}}\n"
-			     "      list: {type: array, items: {type: string, secret: true}}\n";
+static const char fields[] =
+	"    fields:\n"
+	"      amount: {type: money, currency: currency, unit: minor, required: true}\n"
+	"      currency: {type: string, required: true}\n"
+	"      note: {type: string}\n"
+	"      environment: {type: string, enum: [production, staging]}\n"
+	"      count: {type: integer}\n"
+	"      rate: {type: decimal}\n"
+	"      force: {type: boolean}\n"
+	"      card: {type: string, secret: true}\n"
+	"      inner: {type: object, unknown_fields: keep, fields: {pin: "
+	"{type: string, secret: true}}}\n"
+	"      list: {type: array, items: {type: string, secret: true}}\n";
 
 static struct trial open_trial(const char *approval)
 {

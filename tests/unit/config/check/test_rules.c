@@ -13,14 +13,15 @@
 	"      d: {type: string, default: x}\n"                                                    \
 	"      dn: {type: string, default: x, nullable: true}\n"                                   \
 	"      i: {type: integer}\n"                                                               \
-	"      m: {type: money, currency: EUR, required: true}\n"                                  \
-	"      mo: {type: money, currency: EUR}\n"                                                 \
-	"      ms: {type: money, currency: EUR, required: true, secret: true}\n"                   \
+	"      m: {type: money, currency: EUR, unit: minor, required: true}\n"                     \
+	"      mo: {type: money, currency: EUR, unit: minor}\n"                                    \
+	"      ms: {type: money, currency: EUR, unit: minor, required: true, secret: true}\n"      \
 	"      k: {type: string, secret: true}\n"                                                  \
 	"      ks: {type: integer, secret: true}\n"                                                \
 	"      a: {type: string, server_assigned: true}\n"                                         \
 	"      o: {type: object, required: true, fields: {x: {type: string, required: true},\n"    \
-	"        y: {type: string}, 'b/c': {type: money, currency: EUR, required: true}}}\n"       \
+	"        y: {type: string}, 'b/c': {type: money, currency: EUR, unit: minor, required: "   \
+	"true}}}\n"                                                                                \
 	"      oa: {type: object, server_assigned: true, fields: {x: {type: string}}}\n"           \
 	"      l: {type: array}\n"                                                                 \
 	"      'e~/f': {type: string, required: true}\n"

@@ -54,15 +54,16 @@ static const struct json_value *at(struct str body, const char *pointer)
 
 static void test_fields(void **state)
 {
-	const struct action *of = action(STR(
-		"    route: \"POST /v1/{shop}/orders\"\n    fields:\n"
-		"      amount: {type: money, currency: currency, required: true, minimum: 500}\n"
-		"      currency: {type: string, required: true}\n"
-		"      kind: {type: string, enum: [big, small]}\n"
-		"      code: {type: string, pattern: \"^INV-[0-9]{4,6}(-[a-f]+)?$\"}\n"
-		"      short: {type: string, max_length: 4}\n"
-		"      made: {type: string, server_assigned: true}\n"
-		"      note: {type: string}\n"));
+	const struct action *of =
+		action(STR("    route: \"POST /v1/{shop}/orders\"\n    fields:\n"
+			   "      amount: {type: money, currency: currency, unit: minor, required: "
+			   "true, minimum: 500}\n"
+			   "      currency: {type: string, required: true}\n"
+			   "      kind: {type: string, enum: [big, small]}\n"
+			   "      code: {type: string, pattern: \"^INV-[0-9]{4,6}(-[a-f]+)?$\"}\n"
+			   "      short: {type: string, max_length: 4}\n"
+			   "      made: {type: string, server_assigned: true}\n"
+			   "      note: {type: string}\n"));
 	struct sample one = make(of, (struct sample_wish){.number = 1});
 	struct sample two = make(of, (struct sample_wish){.number = 2});
 	int64_t amount;
