@@ -23,8 +23,6 @@ enum { MEBIBYTE = 1024 * 1024 };
 	"here.\n"                                                                                  \
 	"data: ${HOME}%s\n"                                                                        \
 	"error_format: json   # some SDKs hide the text of application/problem+json\n"
-#define RECORD                                                                                     \
-	"undeclared: record   # every other write is sent as it would be without the gateway\n"
 #define SAME_USER "    same_user: true   # so give test and live tokens separate data (--data)\n"
 
 struct entry {
@@ -250,28 +248,16 @@ static void write_recovery(struct draft *draft, const struct entry *entry)
 		init_recovery_advise(&write, proof, draft->mem);
 }
 
-static bool has_client_key(const struct init_write *write)
-{
-	struct str name = write->rule.key_header;
-	bool has_key = name.len && http_line_value(write->request->headers, name).len;
-
-	for (size_t i = 0; name.len && i < write->accepted_count; i++)
-		has_key |= http_line_value(write->accepted[i]->headers, name).len > 0;
-	return has_key;
-}
-
 /* The path is part of the key. A profile's action lists its parameters in `by` too. */
 static void write_rules(struct draft *draft, const struct entry *entry)
 {
 	const struct init_write *write = entry->write;
 	const struct traced_request *request = write->request;
-	struct init_rule rule = write->rule;
 	struct str parameters = STR("");
 
 	if (request->action.len)
 		snippet_path(&entry->snippet, &parameters);
-	rule.has_client_key = has_client_key(write);
-	init_rule_write(&rule, parameters, draft->mem, draft->out);
+	init_rule_write(&write->rule, parameters, draft->mem, draft->out);
 	if (write->fields.len)
 		buf_printf(draft->out, "    # Its fields: %s\n", write->fields.at);
 	if (request->has_client_key && !request->key && !write->rule.downstream_key.len)
@@ -343,7 +329,7 @@ static void write_tokens(const struct draft *draft)
 
 void init_file_write_head(struct str data, struct buf *out)
 {
-	buf_printf(out, HEADING RECORD, data.at);
+	buf_printf(out, HEADING, data.at);
 }
 
 bool init_file_write(struct init_writes *all, struct arena *mem, struct buf *out)

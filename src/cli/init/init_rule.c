@@ -127,8 +127,6 @@ static const char *read_downstream_key(struct init_rule *rule, struct str text, 
 		return "this write already has one; keep one of them";
 	if (field.len)
 		rule->key_pointer = snippet_scalar(payload_pointer(field, mem), mem);
-	else
-		rule->key_header = text;
 	text = snippet_scalar(field.len ? field : text, mem);
 	duration = duration.len ? snippet_scalar(duration, mem) : STR("1h");
 	rule->downstream_key =
@@ -337,8 +335,7 @@ void init_rule_write(const struct init_rule *rule, struct str parameters, struct
 	if (rule->may_differ.len)
 		buf_printf(out, "    may_differ: [%s]\n", rule->may_differ.at);
 	if (rule->downstream_key.len)
-		buf_printf(out, "    downstream_key: {%s%s}\n", rule->downstream_key.at,
-			   rule->has_client_key ? ", from: client" : "");
+		buf_printf(out, "    downstream_key: {%s}\n", rule->downstream_key.at);
 	if (rule->key_pointer.len)
 		buf_printf(out,
 			   "    token: {from: body, pointer: %.*s}   # replaces a client's own "

@@ -16,8 +16,6 @@ struct init_rule {
 	struct str ignored_headers;	       /* the same, for the file's tokens.ignore_headers */
 	struct str differing;	/* the names of both lists as given, each followed by a comma */
 	struct str key_pointer; /* of a downstream_key in the body, as YAML; or empty */
-	struct str key_header;	/* of a downstream_key in a header; or empty */
-	bool has_client_key;	/* the client sent that header */
 	struct init_search search;
 	const char *file; /* set it before a command is read, which is looked for beside it */
 };

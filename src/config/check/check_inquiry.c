@@ -442,10 +442,14 @@ static bool is_searched(const struct action *action, struct str name)
 	return template_has(action->probe.get, name) || template_has(action->probe.preferred, name);
 }
 
+/* A key that is forwarded by default needs no pattern. It then counts as untested. */
 static void require_pattern(const struct asking *asking, struct str name)
 {
 	char shown[QUOTE_SIZE];
 
+	if (str_equal(name, STR(TEMPLATE_DOWNSTREAM_KEY)) && !asking->inquiry->command &&
+	    !draft_gives(asking->draft, "downstream_key.from"))
+		return;
 	if (is_searched(&asking->draft->action, name) && !node_key(node_of(asking, "values"), name))
 		complain(asking, "values",
 			 "add it with a pattern for its tested values, or with '.*' for any value",

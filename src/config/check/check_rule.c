@@ -195,6 +195,8 @@ static int check_amount(struct reading *reading, const struct action_draft *draf
 		return r < 0 ? r : 0;
 	if (!naming.field || naming.field->type != FIELD_MONEY)
 		naming_complain(&naming, "use a field of type money", "which is not a money field");
+	else if (naming.field->lacks_unit)
+		naming_complain(&naming, MEND_UNIT, "which has no `unit`");
 	else if (naming.field->is_secret)
 		naming_complain(&naming, "remove secret from the field, or remove the budget",
 				"which is secret, but the remaining budget is reported to callers");
@@ -392,6 +394,8 @@ static void check_downstream_key(struct reading *reading, struct action_draft *d
 	note_key_source(draft);
 	if (draft_gives(draft, "downstream_key.from"))
 		check_key_from(reading, draft);
+	else if (key->header.len && !key->is_profiles && !draft_gives(draft, "inbox"))
+		key->from = KEY_FROM_CLIENT;
 	if (node->kind == NODE_MAP &&
 	    node->count == (size_t)(node_key(node, STR("for")) != NULL) +
 				   (node_key(node, STR("from")) != NULL) +

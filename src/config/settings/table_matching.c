@@ -152,11 +152,12 @@ const struct setting setting_matching_rows[] = {
 	 .kind = KIND_CHOICE,
 	 .at = IN_ACTION(action.downstream_key.from),
 	 .range = "gateway | client",
-	 .example = "client",
+	 .example = "gateway",
 	 .help = "With `client`, the gateway forwards the client's own value of "
 		 "downstream_key.header, so the upstream also deduplicates a retry that reaches an "
 		 "empty store. It still generates one if the client sent none, or if an earlier "
-		 "stored write sent that value. Defaults to `gateway`."},
+		 "stored write sent that value. With `gateway`, it always does. Defaults to "
+		 "`client`, except with downstream_key.field or inbox."},
 	{.name = ACTION_PREFIX "downstream_key.only_on_retry",
 	 .kind = KIND_BOOL,
 	 .at = IN_ACTION(action.downstream_key.is_retry_only),

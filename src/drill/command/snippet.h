@@ -5,8 +5,7 @@
 #include "drill/command/trace.h"
 
 #define SNIPPET_DOWNSTREAM_KEY                                                                     \
-	"downstream_key: {header: Idempotency-Key, for: 1h, from: client}   # only if the API "    \
-	"honours it"
+	"downstream_key: {header: Idempotency-Key, for: 1h}   # only if the API honours it"
 #define SNIPPET_WHOLE_URL                                                                          \
 	"A probe needs the server's whole URL. If that is secret, write url: ${MCP_URL}."
 

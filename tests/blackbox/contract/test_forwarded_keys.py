@@ -1,4 +1,4 @@
-"""With `downstream_key.from: client`, an API that deduplicates also recognises a retry that reaches an empty store."""
+"""An API that deduplicates gets its client's key, so it also recognises a retry that reaches an empty store."""
 import concurrent.futures
 import json
 import uuid
@@ -10,7 +10,7 @@ from harness.keyed_api import KeyedApi
 from harness.upstream import answer, drop
 from harness.waiting import eventually
 
-FROM_CLIENT = {'header': 'Idempotency-Key', 'from': 'client', 'for': '1h'}
+FROM_CLIENT = {'header': 'Idempotency-Key', 'for': '1h'}
 STORED = {'credential': {'secret': 'bank'}, 'accounts': 'all'}
 
 
@@ -44,6 +44,33 @@ def test_retry_on_an_empty_store_pays_once(start_gate, api, rules):
     for _ in range(2):
         assert pay(start_gate(None, file(api.server, **rules)), 'order-7').json() == {'id': 'obj_1'}
     assert len(api.seen('order-7')) == 2 and len(api.effects) == 1
+
+
+@pytest.mark.parametrize('key, effects', [('Idempotency-Key', 1), (FROM_CLIENT | {'from': 'client'}, 1),
+                                          (FROM_CLIENT | {'from': 'gateway'}, 2)])
+def test_only_from_gateway_replaces_the_key(start_gate, api, key, effects):
+    for _ in range(2):
+        assert pay(start_gate(None, file(api.server, downstream_key=key)), 'order-7').status < 300
+    assert len(api.effects) == effects
+
+
+def test_stored_write_keeps_its_derived_key(start_gate, upstream):
+    """Earlier releases derived every key by default."""
+    retried, mark = FROM_CLIENT | {'only_on_retry': True}, upstream.mark()
+    gate = start_gate(None, file(upstream, downstream_key=retried | {'from': 'gateway'}))
+    upstream.plan('/pay', drop())
+    assert pay(gate, 'order-7').status >= 500
+    gate.stop()
+    assert pay(start_gate(None, file(upstream, downstream_key=retried), data=gate.data), 'order-7').status == 201
+    first, second = (each.get('Idempotency-Key') for each in upstream.seen('/pay', mark))
+    assert first == second != 'order-7'
+
+
+def test_values_need_no_pattern_for_a_key_that_is_forwarded_by_default(start_gate, api):
+    probe = {'get': '/find?key={downstream_key}&invoice={invoice}', 'found': {'status': 200},
+             'absent': {'status': 404}, 'values': {'invoice': '[A-Z0-9-]+'}}
+    assert pay(start_gate(None, file(api.server, probe=probe)), 'order-7').status < 300
+    assert len(api.seen('order-7')) == 1
 
 
 def test_accounts_that_share_a_credential_keep_their_results_apart(start_gate, api):

@@ -54,15 +54,6 @@ def test_upstream_idempotency_key_can_be_a_field(user, own):
     assert user.drill('lost-response restart', '--strict', script=script).results == ['once'] * 2
 
 
-def test_clients_own_idempotency_key_is_forwarded(user):
-    """Only for a write that had the header."""
-    script = 'post /v1/payments \'{"invoice": "a"}\' -H "Dedup-Key: a"\npost /mail \'{"to": "canary"}\''
-    option = ['--downstream-key', 'dedup-key']
-    assert user.init(*PROTECT, *option, '--protect', 'POST /mail by to', *option, script=script).returncode == 0
-    assert {name: action['downstream_key'].get('from') for name, action in written(user)['actions'].items()} == {
-        'payments': 'client', 'mail': None}
-
-
 @pytest.mark.parametrize('option', ['--idempotent', '--read'])
 @pytest.mark.parametrize('kind', WRITES)
 def test_harmless_write_may_repeat_in_version_2(user, kind, option):

@@ -205,7 +205,8 @@ def test_a_service_that_wants_much_time(start_gate, upstream, token, account, wi
 def test_a_key_and_a_number_of_the_callers(start_gate, upstream, token, account):
     # Shows that a caller cannot bring a key or a fencing number of its own beside the gate's, in no
     # spelling that a service could take for it.
-    gate = start_gate(config=settings(upstream, downstream_key='X-Key', lock={'on': ['name'], 'fencing': 'X-Fence'}))
+    gate = start_gate(config=settings(upstream, downstream_key={'header': 'X-Key', 'from': 'gateway'},
+                                      lock={'on': ['name'], 'fencing': 'X-Fence'}))
     post(gate, token, account, headers={n: '999' for n in ('x-key', 'X_Key', 'X_FENCE', 'x-fence', 'X-Other')})
     sent = {n.lower().replace('_', '-'): v for n, v in upstream.last(PATH).headers if v == '999'}
     assert list(sent) == ['x-other']

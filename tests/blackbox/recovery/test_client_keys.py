@@ -237,7 +237,7 @@ def test_accounts_that_share_a_credential_do_not_share_keys(start_gate, api, key
 
 @pytest.mark.parametrize('profile, path, upstream, actions', [
     ('stripe', '/v1/refunds', {'downstream_key': 'Idempotency-Key'}, {}),
-    ('paypal', REFUND, {}, {'captures.refund': {'downstream_key': {'header': 'PayPal-Request-Id'}}}),
+    ('paypal', REFUND, {}, {'captures.refund': {'downstream_key': {'header': 'PayPal-Request-Id', 'from': 'gateway'}}}),
     ('square', '/v2/refunds', {}, {'refunds.create': {'downstream_key': {'field': 'idempotency_key', 'for': '1h'}}}),
 ])
 def test_the_users_own_key_is_derived_and_resent(request, start_gate, key, profile, path, upstream, actions):

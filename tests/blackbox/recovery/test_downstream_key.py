@@ -18,9 +18,9 @@ FIELDS = {'title': needed()}
 def actions():
     return {
         'things.create': {'route': 'POST /v1/keyed/{book}', 'fields': FIELDS,
-                          'downstream_key': 'Idempotency-Key'},
+                          'downstream_key': {'header': 'Idempotency-Key', 'from': 'gateway'}},
         'names.create': {'route': 'POST /v1/named/{book}', 'fields': FIELDS,
-                         'downstream_key': {'header': 'X-Request-Name', 'for': '24h'}},
+                         'downstream_key': {'header': 'X-Request-Name', 'for': '24h', 'from': 'gateway'}},
         'fields.create': {'route': 'POST /v1/fielded/{book}', 'fields': FIELDS, 'unknown_fields': 'keep',
                           'downstream_key': {'field': 'reference'}},
         'short.create': {'route': 'POST /v1/short/{book}', 'fields': FIELDS,

@@ -97,8 +97,8 @@ action('unique.per', 'content', {'unique.by': lambda site: ['invoice'] if site.i
 action('unique.without', ['id'], {'route': 'POST /pay/{id}'}, pay('POST /pay/1'), pay('POST /pay/2'), gives='replayed')
 action('unique.hold', '0s', {'unique': {'per': 'content'}}, lose(), pay(), gives='sent')
 action('may_differ', ['memo'], {}, pay(), pay(memo=1), gives='replayed')
-action('downstream_key.from', 'client', {'downstream_key': {'header': 'Idempotency-Key'}}, pay(key='own-key'),
-       sent('Idempotency-Key: own-key'))
+action('downstream_key.from', 'gateway', {'downstream_key': {'header': 'Idempotency-Key'}}, pay(key='own-key'),
+       sent('Idempotency-Key: own-key'), gives=False)
 
 LOCK = {'lock.on': ['x'], **field('string', required=True), 'fields.y': {'type': 'integer', 'default': 0}}
 OTHER_LOCK = {'/actions.other': {'route': 'POST /other', 'fields': {'invoice': {'type': 'string', 'required': True}},
@@ -111,7 +111,7 @@ action('lock.held', 'queue', LOCK, lose(x='a'), pay(x='a', invoice='B'), gives='
 action('lock.version', 'y', LOCK, pay(x='a', y=3), gives='version-mismatch')
 action('lock.fencing', 'X-Fence', LOCK, pay(x='a'), sent('X-Fence: '))
 
-MONEY = {'type': 'money', 'currency': 'EUR', 'required': True}
+MONEY = {'type': 'money', 'unit': 'minor', 'currency': 'EUR', 'required': True}
 BUDGET_FIELDS = {'x': MONEY, 'y': MONEY, 'invoice': {'type': 'string', 'required': True},
                  'of': {'type': 'string', 'default': 'none'}}
 OPENS, SPENDS = {'opens_budget': {'id': '/id', 'amount': 'x'}}, {'budget': {'of': 'invoice', 'amount': 'x'}}
@@ -191,7 +191,7 @@ for name, value, other, type, given in [('is', 'a', 'b', 'string', 'a'), ('in', 
                                         ('matches', '^a', '^b', 'string', 'a'), ('over', 1, 2, 'integer', 2)]:
     action(f'approval.when.*.{name}', value, field(type) | {'approval.when.*.field': 'x'}, pay(x=given), gives=PENDING,
            other=other)
-action('approval.when.*.currency', 'USD', field('money', currency='y') | {
+action('approval.when.*.currency', 'USD', field('money', currency='y', unit='minor') | {
     'fields.y': {'type': 'string', 'required': True}, 'approval.when': [{'field': 'x', 'over': 5}]},
        pay(x=1, y='EUR'), gives=PENDING, other='EUR')
 action('approval.when.*.first_use', 'agent', API_KEYS | field('string') | {

@@ -46,7 +46,7 @@ struct contract_action {
 	bool has_upload;       /* its HTTP requests have a file with a generated name */
 	bool has_scan;	       /* of a list that the upstream may cut without a sign */
 	bool is_native;	       /* a write that waits is acknowledged with 202 */
-	bool forwards_key;     /* `downstream_key.from: client` */
+	bool forwards_key;     /* `downstream_key.from` has its default, `client` */
 	int for_ms;	       /* of BY_CONTENT; or 0 */
 	int extra_settle_ms;
 	bool has_finish, has_hold; /* unless the file has NO_SETTING */
