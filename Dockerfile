@@ -12,9 +12,12 @@ RUN useradd --system --uid 990 --user-group --home-dir /var/lib/counterfoil coun
     && apt-get install -y --no-install-recommends /tmp/counterfoil_*.deb curl \
     && rm -rf /tmp/counterfoil_*.deb /var/lib/apt/lists/*
 # Mount your own file here: `counterfoil config example --starter` prints one.
-# A container without one keeps the rules of earlier images, so that a rebuild does not change them.
-RUN printf 'data: /var/lib/counterfoil\nupstreams:\n  default:\n    url: http://127.0.0.1:9000\n' \
+# Without one, clients need no API key: their credentials tell them apart.
+RUN printf '%s\n' 'version: 2' 'data: /var/lib/counterfoil' 'undeclared: keyed' 'client_mode: auto' \
+    'accounts: {from: credential}' 'upstreams: {default: {url: "http://127.0.0.1:9000"}}' \
     >/etc/counterfoil/gate.yaml
+# A generated file's `data` is below the home directory, so it is on the volume under any --user.
+ENV HOME=/var/lib/counterfoil
 USER 990
 WORKDIR /var/lib/counterfoil
 VOLUME /var/lib/counterfoil

@@ -511,7 +511,7 @@ test-static: build static ## black-box, PostgreSQL and console tests of the stat
 
 docs: build ## regenerate the reference pages, counterfoil(1) and examples/gate.yaml
 	tools/docs $(BUILD)/counterfoil docs
-	$(BUILD)/counterfoil config example >examples/gate.yaml
+	(cd / && $(abspath $(BUILD))/counterfoil config example) >examples/gate.yaml
 
 format: ## format every C file
 	@tools/setup format

@@ -1,5 +1,5 @@
 # Every setting. For a short file: counterfoil config example --starter
-# The values are the defaults, except for url and undeclared.
+# The values are the defaults, except for url and data.
 # Durations have a unit: ms, s, m, h or d. Sizes are bytes, or have a unit such as MiB.
 # ${NAME} and ${NAME:-default} insert environment variables; $${ is a literal ${.
 # Validate a file with `counterfoil config check FILE`.
@@ -17,7 +17,7 @@ admin: 127.0.0.1:8081
 # Directory for all stored data. Only one gateway can use it at a time. `serve` resolves the
 # file's relative paths from its working directory. `run` and `mcp` resolve them from the
 # file's directory. Changing it requires a restart.
-data: ./counterfoil-data
+data: ${HOME}/.local/state/counterfoil/projects/593b0f2c09245c81
 # Storage engine: `sqlite`, in the data directory, or a libpq URL such as
 # postgresql://USER@HOST/DATABASE. Several gateways can share a PostgreSQL database; each
 # needs the same master_key and its own data directory. Changing it requires a restart.
@@ -84,9 +84,8 @@ upstreams:
     # profile's, and null removes one.
     # profile: stripe
     # Hosts that `counterfoil run` and the proxy listener intercept and send to this
-    # upstream's url. A name without a port covers 443, 80 and the port of url. The host of
-    # url is the default. It is also added to a list, unless the upstream has a stored
-    # credential or shares that host with another.
+    # upstream's url. A name without a port covers 443, 80 and the port of url. The default
+    # is the host of url.
     # hosts: [api.example.com]
     # Accounts that may use this upstream and read its stored results. Others get 403. The
     # default is `all`, but this setting is required with a credential or
@@ -309,9 +308,10 @@ tokens:
 
 # How to handle writes that match no action. `record` sends and records each one, so a retry
 # executes again. `keyed` protects those with an idempotency key and records the rest.
-# `pass` only sends them, and `deny` rejects them. It is required with a stored credential
-# or an approval. One of: pass | deny | record | keyed.
-undeclared: keyed
+# `pass` only sends them, and `deny` rejects them. The default is `keyed` on the data
+# listener, and `record` for runs, wrappers and the proxy listener. It is required with a
+# stored credential or an approval. One of: pass | deny | record | keyed.
+# undeclared: keyed
 # Business keys, locks and budgets from `serve`, or from a very old store, belong to no
 # project. With `own`, a background gateway counts them as this file's. With `ignore`, it
 # does not. With `check`, it looks at where each write went, and rejects a request if that
@@ -592,7 +592,8 @@ mcp:
         # fixed upper-case code.
         # currency: currency
         # For money, whether amounts are in minor units (4900) or major units (49.00).
-        # Defaults to minor. One of: minor | major.
+        # Required with an approval, or if a cap or budget reads the field. Otherwise it
+        # defaults to minor. One of: minor | major.
         # unit: minor
         # Reject requests that omit the field. Defaults to false.
         # required: true
@@ -632,7 +633,8 @@ mcp:
         # searchable: false
       # created_at:
         # type: timestamp
-        # Exclude a field that the upstream or client generates from the fingerprint.
+        # Exclude the field from the fingerprint, because the upstream sets its value or the
+        # client generates one for each request.
         # server_assigned: true
       # recipient:
         # type: object
@@ -690,8 +692,7 @@ mcp:
     # Shorthand for downstream_key.header.
     # downstream_key:
       # Header in which the upstream accepts an idempotency key, which makes resending safe.
-      # The gateway generates the value, unless a profile sets this or `from` is `client`.
-      # Defaults to the upstream's downstream_key.
+      # `from` says whose value it carries. Defaults to the upstream's downstream_key.
       # header: Idempotency-Key
       # How long the upstream remembers an idempotency key, counted from the first attempt.
       # After that the gateway no longer relies on it to resend. Range: 1s to forever.
@@ -1214,8 +1215,9 @@ mcp:
       # With `client`, the gateway forwards the client's own value of downstream_key.header,
       # so the upstream also deduplicates a retry that reaches an empty store. It still
       # generates one if the client sent none, or if an earlier stored write sent that
-      # value. Defaults to `gateway`. One of: gateway | client.
-      # from: client
+      # value. With `gateway`, it always does. Defaults to `client`, except with
+      # downstream_key.field or inbox. One of: gateway | client.
+      # from: gateway
   # reminders.send:
     # route: POST /v1/reminders
     # unique:

@@ -3,7 +3,6 @@ version: 2
 # The records outlive this directory. Give a copy for another project its own name here.
 data: ${HOME}/.local/state/counterfoil/projects/04fd34728a619e3d
 error_format: json   # some SDKs hide the text of application/problem+json
-undeclared: record   # every other write is sent as it would be without the gateway
 tokens:
   max_wait: 3s   # keep it below the client's own timeout
 

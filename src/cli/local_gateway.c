@@ -102,11 +102,33 @@ bool local_has_no_store(const char *data)
 	return is_absent(data, "counterfoil.db");
 }
 
-/* The data directory of LOCAL_FILE, if it exists. The service's needs its own file. */
+/*
+ * A file that is printed again in the same directory keeps its records. So does one that replaces
+ * a file with the default `data`.
+ */
+const char *local_printed_data(void)
+{
+	static char text[PATH_MAX + sizeof(LOCAL_DIRECTORY)];
+	char here[PATH_MAX];
+	struct hasher hasher = hasher_of(str_from(realpath(".", here)));
+
+	if (is_absent(LOCAL_DIRECTORY, "keys") && !cluster_owns_directory(LOCAL_DIRECTORY))
+		snprintf(text, sizeof(text), "${HOME}" LOCAL_PROJECTS "%016llx",
+			 (unsigned long long)hasher_end_number(&hasher));
+	else if (realpath(LOCAL_DIRECTORY, here) && !strpbrk(here, "'$\n"))
+		snprintf(text, sizeof(text), "'%s'", here);
+	else
+		return LOCAL_DIRECTORY;
+	return text;
+}
+
+/* The data directory of the file here, if it exists. The service's needs its own file. */
 static const char *project_directory(void)
 {
 	static char path[PATH_MAX];
-	bool is_own = file_version_2_data(LOCAL_FILE, path, sizeof(path)) &&
+	bool is_served = is_absent(".", LOCAL_FILE) && is_absent(LOCAL_DIRECTORY, ".");
+	bool is_own = file_version_2_data(is_served ? LOCAL_SERVED_FILE : LOCAL_FILE, path,
+					  sizeof(path)) &&
 		      (strcmp(path, SERVICE_DIRECTORY) != 0 || access(SERVICE_CONFIG, F_OK) != 0);
 
 	return is_own && !is_absent(path, ".") ? path : NULL;

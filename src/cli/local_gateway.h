@@ -4,11 +4,12 @@
 
 #include "attach/client.h"
 
-#define LOCAL_DIRECTORY "./counterfoil-data"
-#define LOCAL_FILE	"counterfoil.yaml"
-/* Below the home directory: the parent of the data directories that `init` chooses. */
-#define LOCAL_USER	"/.local/state/counterfoil/gate"
-#define LOCAL_PROJECTS	"/.local/state/counterfoil/projects/"
+#define LOCAL_DIRECTORY	  "./counterfoil-data"
+#define LOCAL_FILE	  "counterfoil.yaml"
+#define LOCAL_SERVED_FILE "gate.yaml"
+/* Below the home directory: the parent of the data directories in generated files. */
+#define LOCAL_USER	  "/.local/state/counterfoil/gate"
+#define LOCAL_PROJECTS	  "/.local/state/counterfoil/projects/"
 
 /* The value of COUNTERFOIL_DATA; NULL if it is unset or empty. */
 const char *local_named_directory(void);
@@ -18,9 +19,9 @@ const char *local_user_directory(void);
 
 /*
  * The data directory of a command that was given none: the named one, or else the first in use of
- * LOCAL_DIRECTORY, LOCAL_FILE's, the packaged service's and the per-user one,
- * which is named on stderr, except in a terminal beside its file. NULL if none is. *out_config is
- * the packaged service's configuration if it applies, or NULL.
+ * LOCAL_DIRECTORY, LOCAL_FILE's or LOCAL_SERVED_FILE's, the packaged service's and the per-user
+ * one, which is named on stderr, except in a terminal beside its file. NULL if none is. *out_config
+ * is the packaged service's configuration if it applies, or NULL.
  *
  * If the first two both exist, it warns, and takes the file's if only that has a running gateway.
  */
@@ -37,6 +38,9 @@ bool local_is_only_default(const char *data);
 
 /* Names the working directory's LOCAL_FILE, unless its absolute path is `used`. True: it did. */
 bool local_name_unused_file(const char *used);
+
+/* The `data` of a file that is printed in the working directory, as YAML. Static memory. */
+const char *local_printed_data(void);
 
 /* Lists this user's data directories on stderr, each with the option that selects it. */
 void local_list_projects(void);

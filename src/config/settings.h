@@ -374,9 +374,10 @@ struct settings {
 		int64_t drain_timeout_ms;  /* from SIGTERM until what still runs is left behind */
 	} limits;
 
-	int undeclared;			/* enum settings_undeclared: writes that match no action */
-	bool protects_keyed;		/* `keyed`: RECORD, but not with an idempotency key */
-	int old_keys;			/* enum settings_old_keys */
+	int undeclared;		   /* enum settings_undeclared: writes that match no action */
+	bool protects_keyed;	   /* `keyed`: RECORD, but not with an idempotency key */
+	bool protects_intercepted; /* the file says so, which extends it past the data listener */
+	int old_keys;		   /* enum settings_old_keys */
 	struct status_classes statuses; /* what the upstreams' statuses mean */
 	int client_mode;		/* enum client_mode */
 	int error_format;		/* enum settings_error_format */
@@ -569,7 +570,13 @@ struct settings_row {
 bool settings_row_at(size_t index, struct settings_row *out_row);
 
 /* A commented configuration with every setting, which passes its own check. */
-void settings_write_example(FILE *out);
+void settings_write_example(FILE *out, const char *data);
+
+/* Is a write without an action protected by its idempotency key? A wrapper's is intercepted. */
+static inline bool settings_protects_keyed(const struct settings *settings, bool is_intercepted)
+{
+	return is_intercepted ? settings->protects_intercepted : settings->protects_keyed;
+}
 
 /* The JSON Schema (draft 2020-12) of a configuration file, for editors. 0, FAIL_MEMORY. */
 int settings_write_schema(FILE *out);

@@ -119,8 +119,9 @@ struct janitor {
 	struct gate *gate;
 	struct store_command commands[JANITOR_PURGES_MAX];
 	unsigned unanswered;
-	uint64_t per_purge; /* rows that the last one deleted; 0 if it left none to delete */
-	uint64_t created;   /* operations so far, as of the last round */
+	uint64_t per_purge;    /* rows that the last one deleted; 0 if it left none to delete */
+	uint64_t created;      /* operations so far, as of the last round */
+	int64_t held_until_ms; /* monotonic; see store/logic/keys/gap.h */
 	struct arena mem;
 	struct loop_timer timer;
 };
@@ -165,7 +166,7 @@ struct refused_reload {
 	char why[1024];
 };
 
-enum { GATE_WARNED_ROUTES_MAX = 32, GATE_WARNED_ACTIONS_MAX = 256 };
+enum { GATE_WARNED_ACTIONS_MAX = 256 };
 
 /* The place of a nonzero `subject` among the warned ones; -1 if it had one, or none is left. */
 static inline int gate_note_warning(_Atomic int64_t *warned, int max, int64_t subject)
@@ -202,7 +203,6 @@ struct gate {
 	unsigned worker_count;
 	atomic_bool has_warned_of_anonymous; /* that their responses are readable */
 	atomic_bool is_behind_proxy;	     /* a request had X-Forwarded-For */
-	_Atomic int64_t warned_routes[GATE_WARNED_ROUTES_MAX];	 /* see report/undeclared.h */
 	_Atomic int64_t warned_actions[GATE_WARNED_ACTIONS_MAX]; /* see searched_values.h */
 	atomic_bool is_draining;
 	atomic_uint drained_workers;
@@ -309,6 +309,7 @@ static inline const struct settings *gate_settings(const struct gate *gate)
 	return gate->hold->settings;
 }
 
+void janitor_check_clock(struct gate *gate); /* before `serve` takes a request; blocks */
 void janitor_start(struct gate *gate);
 void janitor_stop(struct gate *gate); /* once the store is closed */
 

@@ -346,7 +346,7 @@ bool policy_is_redirected(const struct policy *policy, struct str path)
 }
 
 bool policy_would_protect(const struct settings *settings, struct str method, struct str path,
-			  struct arena *mem)
+			  bool is_intercepted, struct arena *mem)
 {
 	struct fingerprint_error unused;
 	const struct action *action;
@@ -355,7 +355,7 @@ bool policy_would_protect(const struct settings *settings, struct str method, st
 	if (path_normalise(path, mem, &normal, &unused) != 0)
 		return false;
 	action = find(settings, &(struct routed_request){0}, normal, method);
-	return action || (settings->protects_keyed && is_write(method) &&
+	return action || (settings_protects_keyed(settings, is_intercepted) && is_write(method) &&
 			  !reads_lists(reads_upstream(settings, 0), method, normal));
 }
 
@@ -412,11 +412,17 @@ bool policy_is_natural(const struct policy *policy)
 
 void policy_use_upstream(struct policy *policy, size_t upstream)
 {
+	const struct settings_upstream *entry = &policy->settings->upstreams[upstream];
+
 	policy->upstream = upstream;
 	if (policy->action)
 		return;
-	policy->downstream_key.header = policy_upstream(policy)->downstream_key;
-	policy->downstream_key.for_ms = policy_upstream(policy)->downstream_key_ms;
+	policy->downstream_key = (struct rule_downstream_key){.header = entry->downstream_key,
+							      .for_ms = entry->downstream_key_ms};
+	/* The API may have the client's key already, from an attempt that was only recorded. */
+	if (entry->downstream_key.len && !entry->has_profile_key &&
+	    !policy->settings->protects_intercepted)
+		policy->downstream_key.from = KEY_FROM_CLIENT;
 }
 
 struct policy policy_of_tool(const struct settings *settings, const struct action *action,

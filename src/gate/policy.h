@@ -63,7 +63,7 @@ bool policy_is_redirected(const struct policy *policy, struct str path);
  * Memory as it needs; without it the answer is no.
  */
 bool policy_would_protect(const struct settings *settings, struct str method, struct str path,
-			  struct arena *mem);
+			  bool is_intercepted, struct arena *mem);
 
 struct policy policy_of(const struct settings *settings, const struct action *action);
 

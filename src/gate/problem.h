@@ -182,7 +182,7 @@ void problem_headers(struct buf *headers, const struct problem_facts *facts);
 
 /* The page at /.counterfoil/help, as plain text. */
 struct settings;
-void problem_help(struct buf *body, const struct settings *settings);
+void problem_help(struct buf *body, const struct settings *settings, bool is_intercepted);
 
 /* The nearest problem for a status that the codec refused with. */
 enum problem problem_of_status(int status);

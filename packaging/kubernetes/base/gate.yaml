@@ -11,9 +11,8 @@ actions:
     route: POST /tickets
     unique: {per: task}   # one ticket for each job
     may_differ: [title]   # a retried pod may reword it
-# Other writes are sent every time. With `keyed`, they are sent once for each Idempotency-Key.
-# Use `deny` when you add a stored credential or an approval.
-undeclared: record
+# The proxy listener sends other writes every time, and a data listener once for each
+# Idempotency-Key. Set `undeclared: deny` when you add a stored credential or an approval.
 # Older audit entries are deleted. Without this, the log grows until the volume is full.
 audit: {keep: 14d}
 

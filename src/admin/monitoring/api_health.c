@@ -140,7 +140,7 @@ void api_help(struct api_call *call)
 	struct buf body;
 
 	buf_init(&body, API_ANSWER_MAX);
-	problem_help(&body, gate_settings(call->admin->gate));
+	problem_help(&body, gate_settings(call->admin->gate), false);
 	if (body.is_spoiled)
 		exchange_abort(call->exchange);
 	else

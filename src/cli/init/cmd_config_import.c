@@ -1,5 +1,6 @@
 /* counterfoil config import-openapi: like `init`, but it finds the writes in a document. */
 #include "cli/command.h"
+#include "cli/local_gateway.h"
 
 #include "cli/init/init_rule.h"
 #include "cli/serve/version_options.h"
@@ -78,6 +79,7 @@ static int print_import(const struct command_call *call, const struct import_rul
 		.tag_count = list_values(call, IMPORT_TAG, tags),
 		.paths = paths,
 		.path_count = list_values(call, IMPORT_PATH, paths),
+		.data = local_printed_data(),
 		.log = stderr,
 		.rules = rules,
 		.rule_count = rule_count,

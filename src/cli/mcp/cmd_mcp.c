@@ -387,7 +387,7 @@ static void add_row(const struct settings *settings, struct str name, struct mcp
 	    !kind.is_chosen) {
 		label = "recorded";
 		kind.reason =
-			settings->protects_keyed
+			settings->protects_intercepted
 				? "it has no action, so every call without an idempotency key runs"
 				: "it has no action, so every call runs";
 	}

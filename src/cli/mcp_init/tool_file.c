@@ -81,6 +81,7 @@ static void write_file(struct draft *draft, struct str data, struct buf *out)
 	if (draft->has_approval)
 		buf_printf(
 			out,
+			"undeclared: record   # other calls are sent; an approval needs this line\n"
 			"tokens:\n  max_wait: %ds   # then a call that awaits approval says so\n",
 			MAX_WAIT_SECONDS);
 	buf_printf(out, "\nmcp_servers:   # the names of the hosts' entries\n");

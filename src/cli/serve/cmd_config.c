@@ -2,6 +2,7 @@
  * counterfoil config: looks at configurations without starting anything.
  */
 #include "cli/command.h"
+#include "cli/local_gateway.h"
 #include "cli/serve/version_options.h"
 #include "config/report.h"
 #include "config/settings.h"
@@ -167,7 +168,8 @@ static const char starter[] =
 	"#   counterfoil serve --config FILE\n"
 	"#   counterfoil key create --account shop --agent billing\n"
 	"version: 2\n"
-	"data: ./counterfoil-data\n\n"
+	"# The records outlive this directory. For the service or image: /var/lib/counterfoil\n"
+	"data: %s\n\n"
 	"upstreams:\n"
 	"  default:\n"
 	"    url: http://127.0.0.1:9000   # your API\n"
@@ -177,13 +179,11 @@ static const char starter[] =
 	"    # To replay a retry that has a renewed access token, instead of refusing it:\n"
 	"    # same_user: true\n"
 	"    # After a 5xx or a lost response, a retry waits for an operator. If the API itself\n"
-	"    # deduplicates every write by its key, let the gateway send that retry. The API then\n"
-	"    # gets other keys, so the retry of a write from before the gateway would run twice.\n"
-	"    # Add this only when the gateway has run for longer than your clients retry:\n"
+	"    # deduplicates every write by its key, let the gateway send that retry:\n"
 	"    # downstream_key: Idempotency-Key\n"
 	"    # downstream_key_for: 23h\n\n"
 	"# A write without an action is sent once for each Idempotency-Key, or else every time.\n"
-	"undeclared: keyed\n\n"
+	"# `undeclared` changes that.\n\n"
 	"# If the API gives these statuses only before it does any work, send their retries:\n"
 	"# statuses: {not_sent: [429, 503]}\n\n"
 	"# If your clients' SDK hides the text of application/problem+json errors:\n"
@@ -205,9 +205,9 @@ static int run_example(const struct command_call *call)
 	if (version_option_check(call) != EXIT_DONE)
 		return EXIT_USAGE;
 	if (call->options[EXAMPLE_STARTER])
-		fputs(starter, stdout);
+		printf(starter, local_printed_data());
 	else
-		settings_write_example(stdout);
+		settings_write_example(stdout, local_printed_data());
 	return EXIT_DONE;
 }
 

@@ -60,8 +60,8 @@ static void warn_of_upstream(struct reading *reading, const struct settings_upst
 			"who "
 			"can reach the gateway can use that credential",
 			upstream->name.at);
-	if (reading->settings->protects_keyed && node_at(map, "same_user") && upstream->same_user &&
-	    reading->settings->accounts.from == SETTINGS_ACCOUNTS_CREDENTIAL)
+	if (reading->settings->protects_intercepted && node_at(map, "same_user") &&
+	    upstream->same_user && reading->settings->accounts.from == SETTINGS_ACCOUNTS_CREDENTIAL)
 		reading_warn(reading, node_at(map, "same_user")->place,
 			     "use accounts.from: key, jwt or header",
 			     "with accounts.from: credential a renewed token is a new account on a "

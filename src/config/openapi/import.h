@@ -26,7 +26,8 @@ struct import_options {
 	const char *const *tags;
 	const char *const *paths; /* prefixes of whole segments, or shell patterns */
 	size_t tag_count, path_count;
-	FILE *log; /* receives omissions, warnings and counts; or NULL */
+	const char *data; /* the value of `data`, as YAML; or NULL */
+	FILE *log;	  /* receives omissions, warnings and counts; or NULL */
 
 	const struct import_rule
 		*rules; /* only the selected writes that they name become actions */

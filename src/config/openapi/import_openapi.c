@@ -131,15 +131,18 @@ static const char head[] =
 	".\n"
 	"# Check the url, which is often production. Under `serve`, each client needs an API key\n"
 	"# from `counterfoil key create`. Add a `probe` to an action to recover lost responses.\n"
+	"# `serve` protects any other write only if it has an Idempotency-Key.\n"
 	"version: 2\n"
-	"error_format: json   # some SDKs hide the text of application/problem+json\n"
-	"undeclared: keyed    # any other write is protected only if it has an Idempotency-Key\n\n";
+	"error_format: json   # some SDKs hide the text of application/problem+json\n";
 
 static void write_introduction(const struct import *import, struct buf *out)
 {
 	buf_append_str(out, STR("# Actions from "));
 	import_plain(out, str_from(import->root->place.source), IMPORT_TEXT_MAX);
 	buf_append_str(out, str_from(head));
+	if (import->options.data)
+		buf_printf(out, "data: %s\n", import->options.data);
+	buf_append_byte(out, '\n');
 }
 
 void import_warn_of_route(const struct import *import, const struct import_write *write)

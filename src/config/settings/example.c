@@ -85,19 +85,13 @@ static int write_heading(FILE *out, struct str section, struct str last)
 	return INDENT;
 }
 
-static const char *value_of(const struct setting *setting)
-{
-	/* The example declares no write, so the default would protect nothing. */
-	if (strcmp(setting->name, "undeclared") == 0)
-		return "keyed";
-	return setting->default_value ? setting->default_value : setting->example;
-}
-
-static void write_setting(FILE *out, const struct setting *setting, int indent)
+static void write_setting(FILE *out, const struct setting *setting, const char *own, int indent)
 {
 	const char *dot = strrchr(setting->name, '.');
 	bool is_live = setting->default_value || setting->is_required;
-	const char *value = value_of(setting);
+	const char *value = own			     ? own
+			    : setting->default_value ? setting->default_value
+						     : setting->example;
 	char range[128] = "", comment[COMMENT_MAX];
 
 	if (setting->range && strcmp(setting->range, value) != 0)
@@ -449,7 +443,7 @@ static const struct example_line more_lines[] = {
 	{2, "downstream_key:", NULL},
 	{3, "header: Idempotency-Key", NULL},
 	{3, "for: 23h", NULL},
-	{3, "from: client", ACTION_PREFIX "downstream_key.from"},
+	{3, "from: gateway", ACTION_PREFIX "downstream_key.from"},
 	{1, "reminders.send:", NULL},
 	{2, "route: POST /v1/reminders", NULL},
 	{2, "unique:", NULL},
@@ -522,7 +516,7 @@ static void write_line(FILE *out, const char *prefix, const struct example_line 
 							: " Range: ",
 			 setting->range ? setting->range : "", setting->range ? "." : "",
 			 setting->default_value ? " Default: " : "",
-			 setting->default_value ? value_of(setting) : "",
+			 setting->default_value ? setting->default_value : "",
 			 setting->default_value ? "." : "");
 		write_comment(out, line->level * INDENT, comment);
 	}
@@ -560,14 +554,14 @@ static bool is_of_action(const struct setting *setting)
 	       owner == OWNER_WHEN || owner == OWNER_CAP;
 }
 
-void settings_write_example(FILE *out)
+void settings_write_example(FILE *out, const char *data)
 {
 	const struct setting *setting;
 	struct str section = STR("");
 	int indent = 0;
 
 	fputs("# Every setting. For a short file: counterfoil config example --starter\n"
-	      "# The values are the defaults, except for url and undeclared.\n"
+	      "# The values are the defaults, except for url and data.\n"
 	      "# Durations have a unit: ms, s, m, h or d. Sizes are bytes, or have a unit such as "
 	      "MiB.\n"
 	      "# ${NAME} and ${NAME:-default} insert environment variables; $${ is a literal ${.\n"
@@ -583,7 +577,8 @@ void settings_write_example(FILE *out)
 			indent = write_heading(out, section_of(setting), section);
 			section = section_of(setting);
 		}
-		write_setting(out, setting, indent);
+		write_setting(out, setting, strcmp(setting->name, "data") == 0 ? data : NULL,
+			      indent);
 	}
 	write_actions(out);
 	fputs("\n# Wrapped MCP servers, by name.\n", out);

@@ -37,7 +37,7 @@ enum {
 };
 
 /* What applies to a background gateway without a file. */
-#define BUILT_IN_BACKGROUND "version: 2\nundeclared: record\n"
+#define BUILT_IN_BACKGROUND "version: 2\n"
 
 /* What one load is made of. */
 struct source {
@@ -263,9 +263,20 @@ static int make_tree(const struct source *source, struct surroundings *surroundi
 		      : r;
 }
 
-static int fill(struct reading *reading)
+/* Intercepted traffic has its idempotency key for the API, so `keyed` is not its default. */
+static void resolve_undeclared(struct reading *reading, bool has_listener)
 {
 	struct settings *settings = reading->settings;
+	bool is_set = check_gives(reading, "undeclared");
+
+	settings->protects_intercepted = settings->undeclared == SETTINGS_UNDECLARED_KEYED;
+	settings->protects_keyed = settings->protects_intercepted || (!is_set && has_listener);
+	if (settings->protects_intercepted || !is_set)
+		settings->undeclared = SETTINGS_UNDECLARED_RECORD;
+}
+
+static int fill(struct reading *reading, const struct settings_override *given)
+{
 	struct node *actions = node_at(reading->root, "actions");
 	int r = read_defaults(reading, reading->settings, OWNER_SETTINGS);
 
@@ -274,9 +285,7 @@ static int fill(struct reading *reading)
 			   "write one `name: value` setting per line", "the file is not a mapping");
 	else if (r == 0)
 		r = read_map(reading, "", reading->settings, reading->root);
-	settings->protects_keyed = settings->undeclared == SETTINGS_UNDECLARED_KEYED;
-	if (settings->protects_keyed)
-		settings->undeclared = SETTINGS_UNDECLARED_RECORD;
+	resolve_undeclared(reading, !given || !given->is_background);
 	if (r == 0)
 		r = upstreams_inherit(reading);
 	if (r == 0)
@@ -378,7 +387,7 @@ static int load_tree(const struct source *source, struct arena *tree,
 	r = make_tree(source, &surroundings, tree, report, &reading.root,
 		      &settings->project.content);
 	if (r == 0)
-		r = fill(&reading);
+		r = fill(&reading, source->overrides);
 	if (r == 0 && reading_errors(&reading) == before)
 		r = collect_warnings(&reading);
 	free(reading.drafts);

@@ -327,12 +327,13 @@ static const struct setting general_rows[] = {
 	{.name = "undeclared",
 	 .kind = KIND_CHOICE,
 	 .at = IN(undeclared),
-	 .default_value = "record",
+	 .example = "keyed",
 	 .range = "pass | deny | record | keyed",
 	 .help = "How to handle writes that match no action. `record` sends and records each one, "
 		 "so a retry executes again. `keyed` protects those with an idempotency key and "
-		 "records the rest. `pass` only sends them, and `deny` rejects them. It is "
-		 "required with a stored credential or an approval."},
+		 "records the rest. `pass` only sends them, and `deny` rejects them. The "
+		 "default is `keyed` on the data listener, and `record` for runs, wrappers and the "
+		 "proxy listener. It is required with a stored credential or an approval."},
 	{.name = "old_keys",
 	 .kind = KIND_CHOICE,
 	 .at = IN(old_keys),

@@ -160,6 +160,7 @@ static void convert_credentials(struct conversion *it, const char *section, cons
 
 static void convert_defaults(struct conversion *it)
 {
+	const struct node *data = node_at(it->root, "data");
 	struct buf *changes = &it->out->changes;
 
 	if (!node_at(it->root, "undeclared") || has_text(it->root, "undeclared", "protect")) {
@@ -168,6 +169,12 @@ static void convert_defaults(struct conversion *it)
 				    "action is protected by its idempotency key, and without one "
 				    "is sent every time. Declare it, or set undeclared: deny.\n");
 	}
+	/* The file may be for another machine, so no other path is sure to have its records. */
+	if (!data ||
+	    !(str_starts_with(data->text, STR("/")) || str_starts_with(data->text, STR("$"))))
+		buf_printf(changes, "data stays relative, so another checkout or working directory "
+				    "has an empty store. To prevent that, stop the gateway, move "
+				    "that directory and set data to its absolute path.\n");
 	if (!node_at(it->root, "client_mode"))
 		buf_printf(changes, "client_mode defaults to transparent: a duplicate waits for "
 				    "the first result, and an unsent write never gets 202. Set "

@@ -1,6 +1,7 @@
 /*
  * An action's write enters the flow. Under `undeclared: keyed`, so does any write with an
- * idempotency key. Everything else passes through, and `undeclared` decides whether it is recorded.
+ * idempotency key, which is the data listener's default. Everything else passes through, and
+ * `undeclared` decides whether it is recorded.
  */
 #include "gate/http/declared_route.h"
 
@@ -122,7 +123,7 @@ static bool is_protected(const struct policy *policy, const struct exchange *exc
 		http_field_find(http->fields, http->field_count, policy->settings->tokens.header);
 
 	if (!action)
-		return has_key && policy_is_keyed(policy);
+		return has_key && settings_protects_keyed(policy->settings, exchange->adoption);
 	if (policy_has_business_key(policy) || has_key)
 		return true;
 	if (action->is_natural || !action->is_key_optional)

@@ -202,7 +202,6 @@ void pass_record_begin(struct pass_record *record)
 		.caller = &request->input.caller,
 		.method = request->input.method,
 		.path = mask_route(action, request->input.parts.path, STR(PATH_MASK), &room),
-		.has_key = request_header(request, request->policy.settings->tokens.header).len > 0,
 		.header_digests = request->headers.digests,
 		.attempt.task = request_header(request, STR("Counterfoil-Task")),
 		.attempt.step = request_header(request, STR("Counterfoil-Step")),

@@ -6,9 +6,9 @@
 
 #include "config/settings.h"
 
-static struct str undeclared_rule(const struct settings *settings)
+static struct str undeclared_rule(const struct settings *settings, bool is_keyed)
 {
-	if (settings->protects_keyed)
+	if (is_keyed)
 		return STR("Writes that match no action are protected if they have an idempotency "
 			   "key, and otherwise forwarded without protection.\n");
 	if (settings->undeclared == SETTINGS_UNDECLARED_DENY)
@@ -16,18 +16,17 @@ static struct str undeclared_rule(const struct settings *settings)
 	return STR("Writes that match no action are forwarded without protection.\n");
 }
 
-static void write_usage(struct buf *body, const struct settings *settings)
+static void write_usage(struct buf *body, const struct settings *settings, bool is_keyed)
 {
 	buf_append_str(body, STR("Using idempotency keys with this gateway\n\n"));
 	buf_printf(body, "The idempotency key goes in the header %.*s and is %s.\n",
-		   STR_ARG(settings->tokens.header),
-		   settings->protects_keyed ? "optional" : "required");
+		   STR_ARG(settings->tokens.header), is_keyed ? "optional" : "required");
 	if (settings->action_count)
 		buf_append_str(body,
 			       STR("Requests that match an action are protected and validated, "
 				   "whatever their method. GET /.counterfoil/actions lists each "
 				   "action, its request schema and where its key goes.\n"));
-	buf_append_str(body, undeclared_rule(settings));
+	buf_append_str(body, undeclared_rule(settings, is_keyed));
 	buf_append_str(
 		body,
 		STR("Generate one key per logical operation, save it before sending, and reuse it "
@@ -47,9 +46,9 @@ static void write_usage(struct buf *body, const struct settings *settings)
 				 "and retry.advice\n\n"));
 }
 
-void problem_help(struct buf *body, const struct settings *settings)
+void problem_help(struct buf *body, const struct settings *settings, bool is_intercepted)
 {
-	write_usage(body, settings);
+	write_usage(body, settings, settings_protects_keyed(settings, is_intercepted));
 	for (int i = PROBLEM_NONE + 1; i < PROBLEM_COUNT; i++) {
 		const struct problem_kind *kind = problem_kind((enum problem)i);
 

@@ -163,7 +163,8 @@ static void tell_protection(struct status_query *inquiry, struct json_writer *js
 	    !query_value(query, STR("path"), mem, &path))
 		return;
 	json_name(json, "protected");
-	json_boolean(json, policy_would_protect(inquiry->generation->settings, method, path, mem));
+	json_boolean(json, policy_would_protect(inquiry->generation->settings, method, path,
+						exchange_of(inquiry)->adoption, mem));
 }
 
 static void answer_list(struct status_query *inquiry)
@@ -202,7 +203,7 @@ static void help(struct status_query *inquiry)
 	struct buf body;
 
 	buf_init(&body, STATUS_BODY_MAX);
-	problem_help(&body, inquiry->generation->settings);
+	problem_help(&body, inquiry->generation->settings, exchange_of(inquiry)->adoption);
 	answer(inquiry, STR("Content-Type: text/plain; charset=utf-8\r\n"), &body);
 }
 

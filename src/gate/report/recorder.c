@@ -230,8 +230,6 @@ struct recording *recording_begin(struct worker *worker, const struct recorded_w
 		destroy(recording);
 		return NULL;
 	}
-	if (write->has_key)
-		undeclared_warn_of_key(worker->gate, write);
 	recording->line.place = write->place;
 	recording->run = (struct interception *)write->run;
 	if (recording->run) {

@@ -19,7 +19,6 @@ struct recorded_write {
 	const struct policy *policy;
 	const struct caller *caller;
 	struct str method, path;
-	bool has_key;			    /* its client sent an idempotency key */
 	struct str summary, header_digests; /* may be empty */
 	struct store_attempt attempt;	    /* its task, step, request_id, trace, run and client */
 

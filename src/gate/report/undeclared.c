@@ -6,7 +6,6 @@
 #include "core/rules/declared/field_digests.h"
 #include "core/rules/mask.h"
 #include "core/rules/tool_call.h"
-#include "gate/flow/secret_path.h"
 
 enum { RULE_MAX = 2048, RULE_NAME_MAX = 48, ACTION_NAME_ROOM = 63 };
 
@@ -177,37 +176,4 @@ static void write_rule(const struct recorded_write *write, struct buf *out)
 	else
 		write_route_action(write, out);
 	buf_printf(out, "%sunique: {per: content}}`", of_profile ? "" : ", ");
-}
-
-void undeclared_warn_of_key(struct gate *gate, const struct recorded_write *write)
-{
-	const struct policy *policy = write->policy;
-	struct str upstream = policy->transport ? policy->server : policy_upstream(policy)->name;
-	struct recorded_write shown = *write;
-	struct masked_path room;
-	struct log_line line;
-	struct buf route;
-	int place;
-
-	buf_init(&route, RULE_MAX);
-	shown.path = mask_route(secret_path_action(policy->settings, write->path), write->path,
-				STR(PATH_MASK), &room);
-	if (policy->transport)
-		buf_append_str(&route, str_from(write->place.path));
-	else
-		write_route(&shown, &route);
-	place = gate_note_warning(gate->warned_routes, GATE_WARNED_ROUTES_MAX,
-				  (hash_to_int(upstream) ^ hash_to_int(buf_str(&route))) | 1);
-	if (place >= 0) {
-		log_begin(&line, gate->log, LOG_WARNING, "idempotency-key-ignored");
-		log_str(&line, "upstream", upstream);
-		log_str(&line, "route", buf_str(&route));
-		log_str(&line, "what",
-			STR("this write has an idempotency key but no action, so each retry is "
-			    "sent; set `undeclared: keyed`, or declare it"));
-		if (place == GATE_WARNED_ROUTES_MAX - 1)
-			log_str(&line, "note", STR("further routes are not logged"));
-		log_end(&line);
-	}
-	buf_fini(&route);
 }

@@ -29,8 +29,4 @@ bool undeclared_has(struct undeclared_writes *sent, int64_t digest);
 /* For a write that had no effect, whose retry is no duplicate. */
 void undeclared_remove(struct undeclared_writes *sent, int64_t digest);
 
-/* Logs that its idempotency key protects nothing: once for each route, up to a limit. Any thread.
- */
-void undeclared_warn_of_key(struct gate *gate, const struct recorded_write *write);
-
 #endif

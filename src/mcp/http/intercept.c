@@ -340,8 +340,9 @@ static bool route_message(struct arrival *it)
 		return true;
 	is_supported = it->body.kind == MCP_BODY_MESSAGE &&
 		       (!call->session->has_old_transport || is_handshake);
-	it->has_rules |= !is_supported && ((it->settings->protects_keyed && call->has_header_key) ||
-					   mcp_record_may_hide_key(it->settings, it->body.text));
+	it->has_rules |=
+		!is_supported && ((it->settings->protects_intercepted && call->has_header_key) ||
+				  mcp_record_may_hide_key(it->settings, it->body.text));
 	/* A client negotiates only once, so refusing its calls later would be too late. */
 	it->has_rules |= it->limits_version && it->body.newer_version.len;
 	if (it->has_rules && !check_rules(it, is_supported))
@@ -424,7 +425,7 @@ static bool route_body(struct arrival *it)
 		pass_message(it->worker, it->exchange, ACCESS_BY_METHOD, NULL);
 	} else if (!is_post || is_readable || !it->has_mcp_header || it->call.has_header_key) {
 		return false;
-	} else if (it->settings->protects_keyed) {
+	} else if (it->settings->protects_intercepted) {
 		refuse(it, 413, RPC_INVALID_REQUEST,
 		       "Counterfoil did not send this message, because it cannot read it to look "
 		       "for an idempotency key. Raise limits.max_body, or send it smaller and "

@@ -39,7 +39,7 @@ bool mcp_tool_is_protected(const struct mcp_call *call, struct str name, unsigne
 	if (mcp_tool_kind(settings, &call->session->hello, name, flags).is_read)
 		return false;
 	is_unprotected |= mcp_only_records(call->session) &&
-			  !(settings->protects_keyed && mcp_write_is_identified(call));
+			  !(mcp_protects_keyed(call->session) && mcp_write_is_identified(call));
 	/* A call that may not pass is refused in the flow. */
 	return !is_unprotected || !settings_admits_server(settings, server_name) ||
 	       mcp_tools_check_caller(call) || mcp_call_names_other_task(call) ||

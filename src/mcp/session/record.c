@@ -103,7 +103,6 @@ struct recording *mcp_record_begin(struct mcp_call *call, struct recorded_write 
 
 	write->caller = &call->caller;
 	write->run = run;
-	write->has_key = mcp_write_given_key(call).len > 0;
 	write->enclosing = enclosing ? enclosing->report : NULL;
 	write->place = mcp_report_place(session, call->tool);
 	write->attempt = (struct store_attempt){
@@ -168,9 +167,10 @@ static bool is_protected(void *owner, struct str tool)
 
 bool mcp_record_may_hide_key(const struct settings *settings, struct str text)
 {
-	return settings->protects_keyed && (str_contains(text, STR("\"idempotencyKey\"")) ||
-					    str_contains(text, STR("io.counterfoil/token")) ||
-					    str_contains(text, STR("io.counterfoil\\/token")));
+	return settings->protects_intercepted &&
+	       (str_contains(text, STR("\"idempotencyKey\"")) ||
+		str_contains(text, STR("io.counterfoil/token")) ||
+		str_contains(text, STR("io.counterfoil\\/token")));
 }
 
 /* A server may take a carriage return for the end of a line. */

@@ -343,6 +343,13 @@ static inline struct str mcp_enclosing_run(const struct mcp_session *session)
 	return str_from(hello->task.run[0] ? hello->task.run : hello->enclosing_run);
 }
 
+/* A pooled session without a run is the data listener's. */
+static inline bool mcp_protects_keyed(const struct mcp_session *session)
+{
+	return settings_protects_keyed(mcp_settings(session),
+				       !session->is_pooled || session->is_central || session->run);
+}
+
 static inline bool mcp_passes_extensions(const struct mcp_session *session)
 {
 	return session->run && (!session->has_rules ||

@@ -275,9 +275,7 @@ static bool lacks_optional_key(struct builder *b, const struct action *action)
 
 static bool passes_undeclared(struct builder *b)
 {
-	const struct policy *policy = &b->request->policy;
-
-	if (policy_is_keyed(policy))
+	if (!b->request->policy.action && mcp_protects_keyed(b->call->session))
 		return !mcp_write_is_identified(b->call);
 	return b->settings->undeclared != SETTINGS_UNDECLARED_DENY;
 }

@@ -212,7 +212,7 @@ static void read_wrapped(struct mcp_call *call, struct request_input *input)
 				 "The gateway runs with undeclared: deny. Its operator can declare "
 				 "an action for this tool, or list a read tool under `read:` in "
 				 "mcp_servers.");
-	else if (!action && !(settings->protects_keyed && mcp_write_is_identified(call)) &&
+	else if (!action && !(mcp_protects_keyed(call->session) && mcp_write_is_identified(call)) &&
 		 (hold = mcp_call_hold(call, call->tool, request->mem)).problem)
 		mcp_write_refuse(request, hold.problem, hold.detail);
 }

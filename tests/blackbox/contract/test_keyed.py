@@ -33,10 +33,6 @@ def problem(response):
     return response.json()['type'].rpartition(':')[2]
 
 
-def warnings(gate):
-    return [line for line in gate.log_lines() if 'idempotency-key-ignored' in line.values()]
-
-
 def test_every_write_method_and_no_read_is_protected(start_gate, upstream):
     gate = start_gate(None, file(upstream, reads=['POST /search']))
     for method, path, body, sent in [
@@ -48,7 +44,7 @@ def test_every_write_method_and_no_read_is_protected(start_gate, upstream):
             assert gate.request(method, path, token=path, account=SHOP, json=body).status < 300
         assert len(upstream.seen(path)) == sent, path
     [found] = gate.get('/.counterfoil/operations?token=/PUT', account=SHOP).json()['operations']
-    assert found['state'] == 'completed' and not warnings(gate)
+    assert found['state'] == 'completed'
 
 
 def test_unusable_key_or_body_is_never_sent_unprotected(start_gate, upstream):
@@ -205,23 +201,6 @@ def test_outage_pauses_only_the_failing_route(start_gate, upstream):
     assert [gate.post(f'/orders/{n}/pay', f'k{n}').status for n in range(4)] == [500, 500, 500, 503]
     assert not upstream.seen('/orders/3/pay')
     assert gate.post('/notes', 'a').status == gate.post('/orders/3/pay').status == 201
-
-
-def test_record_warns_once_for_each_route(start_gate, upstream):
-    gate = start_gate(None, file(upstream, 'record', actions={'pay': {'route': 'POST /pay'}}))
-    gate.post('/keyless')
-    gate.post('/pay', 'a')
-    gate.get('/read', token='a')
-    for order in range(3):
-        gate.post(f'/v1/orders/ord_{order}/notes?password=hunter', 'private-key-value')
-    for length in range(1, 40):
-        gate.post('/a' * length, 'a')
-    gate.stop()
-    lines = warnings(gate)
-    assert [line['route'] for line in lines] == ['POST /v1/orders/{id1}/notes',
-                                                 *('POST ' + '/a' * n for n in range(1, 32))]
-    assert 'undeclared: keyed' in lines[0]['what'] and 'further routes' in lines[-1]['note']
-    assert 'hunter' not in repr(lines) and 'private-key-value' not in repr(lines)
 
 
 def test_request_tool_and_unlisted_server(shell, upstream):  # noqa: F811

@@ -141,7 +141,8 @@ def test_protect_your_api(sandbox, project):
     page = read(GUIDES / 'protect-your-api.md', sandbox).replace('127.0.0.1:8080', listen)
     shell(first_script(page).splitlines()[0], project)
     (project / 'gate.yaml').write_text(starter := read(project / 'gate.yaml', sandbox))
-    assert yaml.safe_load(starter) == yaml.safe_load(blocks(page, 'config')[0][1])
+    assert yaml.safe_load(re.sub(r'projects/\w+', 'projects/5f0c2a71be04d913', starter)) == \
+        yaml.safe_load(blocks(page, 'config')[0][1])
     with serving(re.search(r'^counterfoil (serve .*) &$', page, re.M)[1], project, listen):
         assert walk(page, in_terminal, project) == 7
     assert sandbox.kinds()['tickets'] == 2

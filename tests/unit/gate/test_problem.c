@@ -354,7 +354,7 @@ static void help_for(const char *configuration, struct buf *page)
 	assert_int_equal(parse_version_2(str_from(configuration), "test", NULL, &settings, &report),
 			 0);
 	buf_init(page, 256 * 1024);
-	problem_help(page, settings);
+	problem_help(page, settings, false);
 	assert_false(page->is_spoiled);
 	assert_int_equal(buf_append_byte(page, '\0'), 0);
 	settings_report_fini(&report);

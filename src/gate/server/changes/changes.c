@@ -89,7 +89,7 @@ static bool describe_action(struct settings *settings, const struct action *acti
 
 static int64_t reach_of(const struct settings *settings)
 {
-	uint64_t sum = 1 + settings->protects_keyed;
+	uint64_t sum = 1 + settings->protects_intercepted;
 
 	for (size_t i = 0; i < settings->upstream_count + settings->mcp.server_count; i++) {
 		const struct settings_upstream *upstream = &settings->upstreams[i];

@@ -582,7 +582,7 @@ static bool finds_client_key(struct survey_state *survey, struct recovery *it,
 	else if (has_other_source(survey, it) ||
 		 (upstream && loses_account(survey->load, it, upstream)))
 		*out_remedy = STR("Restore accounts.from and the upstream's `credential`");
-	return !out_remedy->len && (it->now || survey->load->settings->protects_keyed);
+	return !out_remedy->len && (it->now || survey->load->settings->protects_intercepted);
 }
 
 /* An open write is held instead, because only a running gateway can end it. */

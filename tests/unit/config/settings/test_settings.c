@@ -322,13 +322,17 @@ static char *written_by(void (*write)(FILE *out), size_t *out_len)
 	return text;
 }
 
+static void write_example(FILE *out)
+{
+	settings_write_example(out, "./counterfoil-data");
+}
+
 static void the_example_changes_nothing(void **state)
 {
 	size_t len;
-	char *text = written_by(settings_write_example, &len);
+	char *text = written_by(write_example, &len);
 	struct settings *settings;
 
-	*strstr(text, "undeclared: keyed") = '#'; /* which is not the default */
 	settings = parse_file(text);
 	expect_defaults(settings);
 	expect_default_lists(settings);
@@ -343,7 +347,7 @@ static void the_examples_comments_are_settings(void **state)
 	static const char *const commented[] = {"# tls:\n", "# admin_tls:\n",	  "# certificate: ",
 						"# key: ",  "# trusted_proxies:", "# ca_file: "};
 	size_t len;
-	char *text = written_by(settings_write_example, &len);
+	char *text = written_by(write_example, &len);
 	char *empty_list = strstr(text, "trusted_proxies: []");
 	struct settings *settings;
 
@@ -381,7 +385,7 @@ static bool is_commented_setting(const char *line)
 static void the_examples_actions_are_right(void **state)
 {
 	size_t len;
-	char *text = written_by(settings_write_example, &len);
+	char *text = written_by(write_example, &len);
 	const char *line = strstr(text, "\n# actions:\n");
 	struct settings *settings;
 	struct buf actions;
@@ -413,7 +417,7 @@ static void the_examples_actions_are_right(void **state)
 static void every_row_is_written_about(void **state)
 {
 	size_t example_len, manual_len, count = 0;
-	char *example = written_by(settings_write_example, &example_len);
+	char *example = written_by(write_example, &example_len);
 	char *manual = written_by(settings_write_manual, &manual_len);
 	struct settings_row row;
 
