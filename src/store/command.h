@@ -448,8 +448,10 @@ struct store_purge {
 	const int64_t *unknown;
 	size_t unknown_count;
 	bool with_abandoned; /* also look for version 2 writes that no client has retried in time */
+	bool is_start; /* of `serve`: purges nothing, but looks for a gap (logic/keys/gap.h) */
 
 	/* out */
+	int64_t held_ms;	     /* is_start: for how long nothing will be purged; or 0 */
 	uint64_t purged, tombstones; /* operations and tombstones deleted */
 	bool has_more;
 };

@@ -5,7 +5,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-enum { VALUE_MAX = 1000000 };
+enum { VALUE_MAX = 200000000 };
 
 static const char *const level_names[] = {NULL, "client", "step", "attempt"};
 static const struct client_kind *const client_kinds[CLIENT_KINDS] = {&http_client, &run_client,

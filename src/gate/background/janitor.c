@@ -12,6 +12,7 @@
 #include <sys/param.h>
 
 enum { JANITOR_EVERY_MS = 1000, JANITOR_BUSY_MS = 20, JANITOR_MEMORY = 64 * 1024 };
+enum { MINUTE_MS = 60 * 1000 };
 
 static void purged(struct store_command *command)
 {
@@ -52,7 +53,8 @@ static void time_to_purge(struct loop_timer *timer)
 {
 	struct janitor *janitor = list_entry(timer, struct janitor, timer);
 
-	key_purge_run(janitor->gate);
+	if (env_monotonic_ms(janitor->gate->env) >= janitor->held_until_ms)
+		key_purge_run(janitor->gate);
 	memory_trim(&janitor->gate->memory);
 	/* A gateway that is not ready gets no traffic, and needs a commit to become ready. */
 	if (!peers_status(janitor->gate).cluster.is_leader &&
@@ -73,6 +75,27 @@ static void time_to_purge(struct loop_timer *timer)
 		};
 		gate_ask(&janitor->gate->control, &janitor->commands[i]);
 	}
+}
+
+void janitor_check_clock(struct gate *gate)
+{
+	struct store_command command = {
+		.kind = STORE_PURGE, .mem = &gate->janitor.mem, .purge.is_start = true};
+	struct log_line line;
+
+	arena_init(command.mem, JANITOR_MEMORY);
+	gate_ask_now(gate->store, &command);
+	arena_fini(command.mem);
+	if (!command.purge.held_ms)
+		return;
+	gate->janitor.held_until_ms = env_monotonic_ms(gate->env) + command.purge.held_ms;
+	log_begin(&line, gate->log, LOG_WARNING, "purge-delayed");
+	log_int(&line, "minutes", (command.purge.held_ms + MINUTE_MS / 2) / MINUTE_MS);
+	log_text(&line, "what",
+		 "nothing is purged yet, because the clock shows a gap of over a day since the "
+		 "store was last used");
+	log_text(&line, "mend", "if the clock is wrong, correct it now");
+	log_end(&line);
 }
 
 void janitor_start(struct gate *gate)

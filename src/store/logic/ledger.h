@@ -23,10 +23,11 @@ struct ledger {
 	const struct row_ops *rows;
 	const struct env *env;
 	struct log *log;
-	int64_t now_ms;		/* Unix time; one reading for the whole command */
-	int64_t legacy_op;	/* rows up to this key were written under schema 8 or older */
-	struct lapse lapse;	/* for what expires */
-	int64_t abandoned_from; /* where the next SCAN_ABANDONED starts */
+	int64_t now_ms;		 /* Unix time; one reading for the whole command */
+	int64_t legacy_op;	 /* rows up to this key were written under schema 8 or older */
+	struct lapse lapse;	 /* for what expires */
+	struct clock_mark clock; /* as this process last read or wrote it */
+	int64_t abandoned_from;	 /* where the next SCAN_ABANDONED starts */
 	uint64_t counts[STATE_COUNT];
 	uint64_t waiting;	/* queued and the dispatcher's; approximate on a shared engine */
 	int64_t owner;		/* this process, on a shared engine; else 0 */

@@ -17,6 +17,7 @@
 #include "store/logic/keys/definitions.h"
 #include "store/logic/keys/forwarded_keys.h"
 #include "store/logic/keys/freed_keys.h"
+#include "store/logic/keys/gap.h"
 #include "store/logic/keys/probed_keys.h"
 #include "store/logic/keys/superseded.h"
 #include "store/logic/pending/caps.h"
@@ -32,8 +33,8 @@ static int claim_pick_up(struct ledger *ledger, struct store_command *command,
 			 struct store_operation *record, int64_t now_ms);
 static int claim_taken(struct ledger *ledger, struct store_command *command,
 		       struct store_operation *record);
-static int find_way(struct ledger *ledger, struct store_command *command, int64_t now_ms,
-		    enum claim_way *out_way, struct store_operation **out_record);
+static int find_way(struct ledger *ledger, struct store_command *command, enum claim_way *out_way,
+		    struct store_operation **out_record);
 static int claim_declared(struct ledger *ledger, struct store_command *command, bool only_look,
 			  bool *out_changes);
 static int look_for_twin(struct ledger *ledger, struct store_command *command, bool *out_changes);
@@ -69,7 +70,7 @@ int ledger_claim(struct ledger *ledger, struct store_command *command, bool only
 
 	if (command->claim.declared)
 		return claim_declared(ledger, command, only_look, out_changes);
-	r = find_way(ledger, command, lapse_now(&ledger->lapse, ledger->env), &way, &record);
+	r = find_way(ledger, command, &way, &record);
 	if (r != 0)
 		return r;
 	r = way == CLAIM_PICKS_UP ? task_access_is_denied(ledger, command, record) : 0;
@@ -186,7 +187,7 @@ static int look_for_twin(struct ledger *ledger, struct store_command *command, b
 }
 
 /* What the claim meets in the operation or tombstone `op`. */
-static int way_at(struct ledger *ledger, struct store_command *command, int64_t op, int64_t now_ms,
+static int way_at(struct ledger *ledger, struct store_command *command, int64_t op,
 		  enum claim_way *out_way, struct store_operation **out_record)
 {
 	int64_t until_ms = INT64_MIN;
@@ -198,16 +199,17 @@ static int way_at(struct ledger *ledger, struct store_command *command, int64_t 
 	if (r == 0) {
 		*out_way = claim_corrects(command, *out_record)
 				   ? CLAIM_IS_NEW
-				   : claim_way(command, *out_record, now_ms);
+				   : claim_way(command, *out_record,
+					       gap_lapse_now(ledger, *out_record));
 		return 0;
 	}
 	r = ledger->rows->tombstone_get(ledger, op, &until_ms);
-	*out_way = claim_way_tombstone(command, until_ms, now_ms);
+	*out_way = claim_way_tombstone(command, until_ms, gap_lapse_now(ledger, NULL));
 	return r < 0 ? r : 0;
 }
 
-static int find_way(struct ledger *ledger, struct store_command *command, int64_t now_ms,
-		    enum claim_way *out_way, struct store_operation **out_record)
+static int find_way(struct ledger *ledger, struct store_command *command, enum claim_way *out_way,
+		    struct store_operation **out_record)
 {
 	int64_t op;
 	int r;
@@ -220,10 +222,10 @@ static int find_way(struct ledger *ledger, struct store_command *command, int64_
 					     command->claim.former_token, &op);
 	*out_way = CLAIM_IS_NEW;
 	if (r != STORE_ABSENT)
-		return r == 0 ? way_at(ledger, command, op, now_ms, out_way, out_record) : r;
+		return r == 0 ? way_at(ledger, command, op, out_way, out_record) : r;
 	r = ledger_find_legacy(ledger, command, command->operation.token, &op);
 	if (r == 0)
-		r = way_at(ledger, command, op, now_ms, out_way, out_record);
+		r = way_at(ledger, command, op, out_way, out_record);
 	if (r < 0)
 		return r;
 	return *out_way == CLAIM_IS_NEW ? 0 : STORE_LEGACY;

@@ -15,6 +15,7 @@
 
 #include "base/err.h"
 #include "store/logic/duplicates.h"
+#include "store/logic/keys/gap.h"
 #include "store/logic/pending/caps.h"
 #include "store/logic/rules.h"
 
@@ -247,8 +248,15 @@ int ledger_purge(struct ledger *ledger, struct store_command *command)
 	int r;
 
 	command->purge.has_more = false;
+	if (command->purge.is_start)
+		return gap_detect(ledger, &command->purge);
+	if (gap_holds(ledger, now_ms))
+		return 0;
 	if (command->purge.unknown_count)
 		return forget_unknown(ledger, &command->purge, now_ms);
+	r = command->purge.with_abandoned ? gap_note_time(ledger, now_ms) : 0;
+	if (r < 0)
+		return r;
 	if (command->purge.with_abandoned && !engine_is_held(&ledger->engine)) {
 		r = forget_abandoned(ledger, &command->purge, now_ms);
 		if (r < 0 || command->purge.purged)

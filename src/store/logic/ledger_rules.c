@@ -15,6 +15,7 @@
 #include "store/logic/hold.h"
 #include "store/logic/keys/declared_keys.h"
 #include "store/logic/keys/freed_keys.h"
+#include "store/logic/keys/gap.h"
 #include "store/logic/keys/old_keys.h"
 #include "store/logic/keys/superseded.h"
 #include "store/logic/pending/caps.h"
@@ -66,7 +67,6 @@ int ledger_judge(struct ledger *ledger, struct store_command *command, struct le
 int ledger_read_owner(struct ledger *ledger, const struct store_command *command, int64_t op,
 		      const struct hash *identity, struct store_operation **out_record)
 {
-	int64_t now_ms = lapse_now(&ledger->lapse, ledger->env);
 	struct store_operation *record;
 	struct ledger_rule rule;
 	int r = ledger_read_rule(ledger, op, &rule);
@@ -82,7 +82,7 @@ int ledger_read_owner(struct ledger *ledger, const struct store_command *command
 			*out_record = record;
 		return r == 0 ? STORE_ABSENT : MIN(r, 0);
 	}
-	if (r == 0 && !identity_is_taken(record, rule.until_ms, now_ms))
+	if (r == 0 && !identity_is_taken(record, rule.until_ms, gap_lapse_now(ledger, record)))
 		return STORE_ABSENT;
 	if (r == 0 && record->state == STATE_COMPLETED)
 		r = freed_keys_find(ledger, op, NULL);

@@ -9,6 +9,7 @@ sources += files(
   'keys/erasure.c',
   'keys/forwarded_keys.c',
   'keys/freed_keys.c',
+  'keys/gap.c',
   'keys/listed_keys.c',
   'keys/old_keys.c',
   'keys/origin.c',

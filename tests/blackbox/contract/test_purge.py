@@ -35,7 +35,7 @@ RULES = {
 }
 # On the gateway's search path, this function hides PostgreSQL's own.
 DATABASE_CLOCK = '''
-CREATE TABLE public.shift AS SELECT 0 AS days;
+CREATE TABLE public.shift AS SELECT 0.0 AS days;
 CREATE FUNCTION public.clock_timestamp() RETURNS timestamptz LANGUAGE sql
 RETURN pg_catalog.clock_timestamp() + (SELECT days FROM public.shift) * interval '24 hours';
 ALTER ROLE current_user IN DATABASE {database} SET search_path = public, pg_catalog'''
@@ -87,13 +87,14 @@ class Shop:
 
     def rows_after(self, days: int) -> dict[str, int]:
         """Each table's rows, once only the unknown writes are left. The purge of budgets is in the same commit."""
-        self.gate.terminate()
-        self.gate.wait_exit()
-        if ON_POSTGRES:
-            sql(self.url, f'UPDATE public.shift SET days = days + {days}')
-        else:
-            self.clock.advance(days * DAY)
-        self.gate.restart()
+        for gap in days, 0.05:  # nothing is purged in the hour after the first
+            self.gate.terminate()
+            self.gate.wait_exit()
+            if ON_POSTGRES:
+                sql(self.url, f'UPDATE public.shift SET days = days + {gap}')
+            else:
+                self.clock.advance(gap * DAY)
+            self.gate.restart()
         eventually(lambda: set(self.states()) == {'unknown'})
         if ON_POSTGRES:
             return json.loads(sql(self.url, COUNT_ROWS))

@@ -66,10 +66,10 @@ def age(gate, clock, days, remaining):
 def leftovers(gate):
     if ON_POSTGRES:
         return int(sql(store_settings(gate.data)['store'],
-                       'SELECT (SELECT count(*) FROM counterfoil.term) + count(*) FROM counterfoil.alias'))
+                       'SELECT (SELECT count(*) FROM counterfoil.term) + count(*) FROM counterfoil.alias WHERE op > 0'))
     gate.stop()
     with contextlib.closing(sqlite3.connect(next(gate.data.glob('*.db')))) as db:
-        return db.execute('SELECT (SELECT count(*) FROM term) + count(*) FROM alias').fetchone()[0]
+        return db.execute('SELECT (SELECT count(*) FROM term) + count(*) FROM alias WHERE op > 0').fetchone()[0]
 
 
 def check_found_until_the_key_ends(gate, clock, values):

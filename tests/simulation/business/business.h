@@ -111,6 +111,7 @@ extern struct business_world {
 	enum reload reload;
 	int64_t gained, lost; /* by the wall clock's small steps forward, and by its steps back */
 	bool has_jumped;      /* so far forward that only a restarted gateway believes it */
+	bool has_short_jump;  /* one that a restart believes */
 	int doubted_ms;	      /* how far the clock is still ahead after such a jump */
 } declared;
 

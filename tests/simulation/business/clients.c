@@ -210,6 +210,8 @@ static void change_course(struct sender *sender, const int *option)
 	}
 }
 
+enum { GAP_MS = 24 * 60 * 60 * 1000 }; /* a restart doubts a longer jump */
+
 static void inject_faults(struct sender *sender, const int *option)
 {
 	int step_ms = option[CLOCK_FORWARD] - option[CLOCK_BACK];
@@ -222,6 +224,7 @@ static void inject_faults(struct sender *sender, const int *option)
 		declared.gained += (int64_t)step_ms * MS;
 	else
 		declared.lost -= (int64_t)step_ms * MS;
+	declared.has_short_jump |= step_ms > JUMP_MS && step_ms <= GAP_MS;
 	if (step_ms > JUMP_MS || declared.doubted_ms)
 		declared.doubted_ms += step_ms;
 	if (declared.doubted_ms <= JUMP_MS) { /* what remains of a jump is a small step */

@@ -25,7 +25,7 @@ int64_t wall_now(void)
 
 bool may_have_passed(int64_t since, int duration_ms)
 {
-	if (declared.has_jumped && world.crashed)
+	if (declared.has_short_jump && world.crashed)
 		return duration_ms < FOREVER_MS;
 	return now() - since + declared.gained >= (int64_t)(duration_ms - ROUNDING_MS) * MS;
 }

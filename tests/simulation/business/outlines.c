@@ -58,6 +58,10 @@ static const struct {
 	 "crash=0|0|20000|50000; attempt change=0|0|1 backoff=0|1000"},
 	{"client http; step send|pay|post; attempt backoff=0|4000; "
 	 "attempt clock_forward=900000 backoff=2000; attempt clock_back=0|900000 new_key=0|0|1"},
+	/* The gateway restarts under a clock that is two days ahead. */
+	{"client http; step send|pay|post; attempt backoff=0|1000; "
+	 "attempt clock_forward=172800000 crash=20000 backoff=1500; "
+	 "attempt crash=0|20000 backoff=500; attempt clock_back=0|172800000 new_key=0|0|1"},
 	/* An open operation outlives its retention. */
 	{"client http|http|run; step send|pay|mail|revert|ship; "
 	 "attempt lose_response backoff=4500|8000; attempt resolve=0|1 backoff=2500; "

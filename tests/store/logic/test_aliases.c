@@ -74,12 +74,24 @@ static void a_write_that_follows_another(void **state)
 	assert_ptr_equal(alias.raw_row.scope, &link.earlier);
 }
 
+static void the_time_that_the_store_noted(void **state)
+{
+	struct clock_mark mark;
+	struct alias alias = alias_clock(&mark);
+
+	assert_int_equal(bytes_to_u64(alias.name.bytes), UINT64_C(0x60b3f4b999df39f5));
+	assert_ptr_equal(alias.raw_row.delivered_ms, &mark.trusted_ms);
+	assert_ptr_equal(alias.raw_row.scope, &mark.resumed_ms);
+	assert_ptr_equal(alias.raw_row.connection, &mark.boot_ms);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		LOGGED_ROW(a_business_key_that_was_freed),
 		LOGGED_ROW(a_duplicate_of_a_purged_write),
 		cmocka_unit_test(a_write_that_follows_another),
+		cmocka_unit_test(the_time_that_the_store_noted),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -176,3 +176,10 @@ struct alias alias_earlier_search(int64_t op, struct search_link *record)
 		operation_name(STR("earlier search"), op),
 		{&record->op, .scope = &record->request, .connection = &record->previous}};
 }
+
+struct alias alias_clock(struct clock_mark *record)
+{
+	return (struct alias){
+		operation_name(STR("clock"), 0),
+		{&record->op, &record->trusted_ms, &record->resumed_ms, &record->boot_ms}};
+}

@@ -1,6 +1,7 @@
 /* The times of "Writes without an ID" in docs/reference/contract.md (see content_keys.h). */
 #include "store/logic/keys/content_keys.h"
 
+#include "store/logic/keys/gap.h"
 #include "store/logic/rules.h"
 
 #include <sys/param.h>
@@ -38,7 +39,7 @@ int64_t content_keys_end_ms(const struct store_operation *record, const struct l
 void content_keys_judge(struct ledger *ledger, const struct store_operation *record,
 			const struct ledger_rule *rule, struct declared_hit *hit)
 {
-	int64_t now_ms = lapse_now(&ledger->lapse, ledger->env);
+	int64_t now_ms = gap_lapse_now(ledger, record);
 	int64_t accepted_ms = record->job.accepted_ms;
 	bool has_result = hit->write == WRITE_DONE || (hit->write == WRITE_UNKNOWN && accepted_ms);
 
@@ -62,8 +63,8 @@ void content_keys_judge_hold(struct ledger *ledger, const struct store_declared 
 
 	hit->is_past_hold =
 		declared->has_hold && record->has_hold && record->state == STATE_UNKNOWN &&
-		(!declared->hold_ms || time_add(record->updated_ms, declared->hold_ms) <=
-					       lapse_now(&ledger->lapse, ledger->env));
+		(!declared->hold_ms ||
+		 time_add(record->updated_ms, declared->hold_ms) <= gap_lapse_now(ledger, record));
 	hit->holds_key &= !hit->is_past_hold;
 }
 
@@ -96,7 +97,7 @@ int content_keys_read_lapse(struct ledger *ledger, struct store_operation *recor
 	if (record->has_lapsed_key || !for_ms(record, rule))
 		return 0;
 	r = content_keys_read_open_end(ledger, record, rule, &record->lapse_ms);
-	record->has_lapsed_key = record->lapse_ms <= lapse_now(&ledger->lapse, ledger->env);
+	record->has_lapsed_key = record->lapse_ms <= gap_lapse_now(ledger, record);
 	return r;
 }
 

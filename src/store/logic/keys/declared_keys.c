@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "store/logic/keys/content_keys.h"
 #include "store/logic/keys/freed_keys.h"
+#include "store/logic/keys/gap.h"
 #include "store/logic/pending/reported.h"
 #include "store/logic/stored_v1/earlier_keys.h"
 #include "store/logic/task_access.h"
@@ -181,7 +182,7 @@ static int read_standing(struct ledger *ledger, const struct store_operation *re
 	end_ms = held_until_ms(record, &rule);
 	if (hit->holds_key || hit->write == WRITE_FAILED ||
 	    (!hit->is_declared && hit->write != WRITE_DONE) ||
-	    end_ms <= lapse_now(&ledger->lapse, ledger->env))
+	    end_ms <= gap_lapse_now(ledger, record))
 		return 0;
 	r = freed_keys_find(ledger, op, NULL);
 	hit->holds_key = r == 0;

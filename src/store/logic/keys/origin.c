@@ -5,6 +5,7 @@
  * found by its origin, a digest of key and request. The first operation of an origin is in the
  * token index, which costs no random write; the rare later ones are found by a scan.
  */
+#include "store/logic/keys/gap.h"
 #include "store/logic/ledger.h"
 
 enum {
@@ -20,7 +21,7 @@ static int judge(struct ledger *ledger, struct store_command *claim,
 
 	if (is_shared != 0)
 		return is_shared < 0 ? is_shared : 0;
-	return claim_may_duplicate(claim, other, lapse_now(&ledger->lapse, ledger->env)) &&
+	return claim_may_duplicate(claim, other, gap_lapse_now(ledger, other)) &&
 			       claim_changes_credential(claim, other)
 		       ? STORE_CREDENTIAL_CHANGED
 		       : 0;

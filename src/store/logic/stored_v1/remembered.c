@@ -9,6 +9,7 @@
 #include "core/rules/tool_call.h"
 #include "core/token.h"
 #include "store/logic/keys/declared_keys.h"
+#include "store/logic/keys/gap.h"
 #include "store/logic/rules.h"
 
 #include <sys/param.h>
@@ -84,7 +85,7 @@ int remembered_describe(struct ledger *ledger, const struct ledger_rule *rule, s
 	if (r < 0)
 		return r;
 	if (was_protected(write) && stops_retries(write) && !permit.op &&
-	    end_ms(write, rule) > lapse_now(&ledger->lapse, ledger->env))
+	    end_ms(write, rule) > gap_lapse_now(ledger, write))
 		key->remembered_by = has_client_key(write, rule) ? REMEMBERED_BY_CLIENT_KEY
 								 : REMEMBERED_BY_CONTENT;
 	return key->is_in_task || key->remembered_by;
