@@ -84,8 +84,9 @@ upstreams:
     # profile's, and null removes one.
     # profile: stripe
     # Hosts that `counterfoil run` and the proxy listener intercept and send to this
-    # upstream's url. A name without a port covers 443, 80 and the port of url. The default
-    # is the host of url.
+    # upstream's url. A name without a port covers 443, 80 and the port of url. The host of
+    # url is the default. It is also added to a list, unless the upstream has a stored
+    # credential or shares that host with another.
     # hosts: [api.example.com]
     # Accounts that may use this upstream and read its stored results. Others get 403. The
     # default is `all`, but this setting is required with a credential or
@@ -592,8 +593,8 @@ mcp:
         # fixed upper-case code.
         # currency: currency
         # For money, whether amounts are in minor units (4900) or major units (49.00).
-        # Required with an approval, or if a cap or budget reads the field. Otherwise it
-        # defaults to minor. One of: minor | major.
+        # Required by an approval, cap or budget, and otherwise minor. One of: minor |
+        # major.
         # unit: minor
         # Reject requests that omit the field. Defaults to false.
         # required: true
@@ -633,8 +634,7 @@ mcp:
         # searchable: false
       # created_at:
         # type: timestamp
-        # Exclude the field from the fingerprint, because the upstream sets its value or the
-        # client generates one for each request.
+        # Exclude a field that the upstream or client generates from the fingerprint.
         # server_assigned: true
       # recipient:
         # type: object
@@ -692,7 +692,7 @@ mcp:
     # Shorthand for downstream_key.header.
     # downstream_key:
       # Header in which the upstream accepts an idempotency key, which makes resending safe.
-      # `from` says whose value it carries. Defaults to the upstream's downstream_key.
+      # See also `from`. Defaults to the upstream's downstream_key.
       # header: Idempotency-Key
       # How long the upstream remembers an idempotency key, counted from the first attempt.
       # After that the gateway no longer relies on it to resend. Range: 1s to forever.
@@ -1278,5 +1278,6 @@ mcp:
         # per: day
 # mcp_servers:
   # mail:
-    # Like an upstream's same_user, for this server's credentials.
+    # Like an upstream's same_user, for this server's credentials and for edits of its
+    # installed entry.
     # same_user: true

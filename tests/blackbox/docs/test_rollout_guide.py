@@ -9,7 +9,7 @@ def declared_stages(guide):
     _, (_, second), _ = blocks(guide, 'config')
     second = second.replace('data: /var/lib/counterfoil\n', '')
     third = second + 'actions:\n' + ''.join(f'  {each}\n' for each in re.findall(r'`(\w+: {route: .*?)`', guide))
-    return [second.replace(': keyed', ': record'), second, third, third.replace(': keyed', ': deny')]
+    return [second + 'undeclared: record\n', second, third, third + 'undeclared: deny\n']
 
 
 STAGES = declared_stages((ROOT / 'docs/guide/protect-your-api.md').read_text())
