@@ -477,7 +477,7 @@ static void all_errors_come_at_once(void **state)
 					     "    summary: '{b}'\n"
 					     "    approval: {when: alway}\n"
 					     "    fields:\n"
-					     "      m: {type: money}\n"
+					     "      m: {type: money, unit: minor}\n"
 					     "      i: {type: integer, pattern: a}\n"
 					     "  b:\n"
 					     "    route: POST /a\n"),
