@@ -4,7 +4,6 @@
 #include "base/err.h"
 #include "base/exec.h"
 #include "base/file_io.h"
-#include "proxy/process/roots.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -278,7 +277,7 @@ static const char *replace(const struct host_file *file, struct str content)
 		fd = open(temporary, O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, S_IRUSR | S_IWUSR);
 	if (fd < 0)
 		return strerror(errno);
-	if (!copy_permissions(file, fd) || !roots_write(fd, content) || fsync(fd) != 0)
+	if (!copy_permissions(file, fd) || !file_write_all(fd, content) || fsync(fd) != 0)
 		error = strerror(errno);
 	else if (!is_unchanged(file))
 		error = "another program changed it meanwhile; quit the host and try again";

@@ -6,6 +6,7 @@
  */
 #include "proxy/process/environment.h"
 
+#include "base/file_io.h"
 #include "proxy/egress.h"
 #include "proxy/process/java.h"
 #include "proxy/process/java_roots.h"
@@ -115,7 +116,7 @@ static int write_file(struct environment *environment, const char *variable, str
 		roots_add_variable(variable, &roots);
 	else
 		roots_add_users(&roots);
-	is_done = roots_write(fd, buf_str(&roots)) && roots_write(fd, ca_pem);
+	is_done = file_write_all(fd, buf_str(&roots)) && file_write_all(fd, ca_pem);
 	buf_fini(&roots);
 	return is_done ? fd : -1;
 }

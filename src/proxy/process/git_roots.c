@@ -9,6 +9,7 @@
 #include "proxy/process/git_roots.h"
 
 #include "base/exec.h"
+#include "base/file_io.h"
 #include "proxy/process/child.h"
 #include "proxy/process/procfs.h"
 #include "proxy/process/roots.h"
@@ -198,7 +199,7 @@ void git_roots_serve(struct git_roots *roots)
 		roots->is_leased = false;
 	buf_init(&configured, ROOTS_MAX);
 	add_of_transfers(roots->path, &configured);
-	roots_write(awaited, buf_str(&configured));
+	file_write_all(awaited, buf_str(&configured));
 	buf_fini(&configured);
 	fcntl(awaited, F_SETLEASE, F_UNLCK);
 	if (awaited != roots->fd)

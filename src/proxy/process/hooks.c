@@ -9,6 +9,7 @@
  */
 #include "proxy/process/hooks.h"
 
+#include "base/file_io.h"
 #include "base/permissions.h"
 #include "proxy/process/roots.h"
 #include "proxy/process/run_files.h"
@@ -94,7 +95,7 @@ static bool write_hook(const char *path, struct str text)
 	fd = mkostemp(draft, O_CLOEXEC);
 	if (fd < 0)
 		return false;
-	is_done = roots_write(fd, text) && fchmod(fd, S_ISVTX | 0644) == 0;
+	is_done = file_write_all(fd, text) && fchmod(fd, S_ISVTX | 0644) == 0;
 	is_done = close(fd) == 0 && is_done && rename(draft, path) == 0;
 	if (!is_done)
 		unlink(draft);

@@ -7,6 +7,7 @@
 #include "proxy/process/roots.h"
 
 #include "base/ca_roots.h"
+#include "base/file_io.h"
 #include "gate/caller/names.h"
 #include "proxy/process/java_roots.h"
 
@@ -160,18 +161,6 @@ void roots_add_variable(const char *variable, struct buf *out)
 	roots_add_path(getenv(variable), out);
 }
 
-bool roots_write(int fd, struct str text)
-{
-	while (text.len) {
-		ssize_t n = write(fd, text.at, text.len);
-
-		if (n < 0)
-			return false;
-		text = str_from_index(text, (size_t)n);
-	}
-	return true;
-}
-
 bool roots_write_all(int fd, int64_t *out_digest)
 {
 	bool is_needed = getenv("SSL_CERT_DIR") != NULL, is_done;
@@ -189,7 +178,7 @@ bool roots_write_all(int fd, int64_t *out_digest)
 		roots_add_variable(roots_variables[i], &all);
 	*out_digest = hash_to_int(buf_str(&all));
 	errno = EFBIG;
-	is_done = !all.is_spoiled && roots_write(fd, buf_str(&all));
+	is_done = !all.is_spoiled && file_write_all(fd, buf_str(&all));
 	buf_fini(&all);
 	return is_done;
 }

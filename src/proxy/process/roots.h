@@ -42,9 +42,6 @@ void roots_add_variable(const char *variable, struct buf *out);
  */
 bool roots_write_all(int fd, int64_t *out_digest);
 
-/* Writes all of `text`. False: see errno. */
-bool roots_write(int fd, struct str text);
-
 /*
  * The run sets npm_config_cafile, which hides a `cafile` in .npmrc. So this first copies npm's
  * setting into both spellings of the variable, in this process. Call it before any thread starts.

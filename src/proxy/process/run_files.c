@@ -7,8 +7,8 @@
  */
 #include "proxy/process/run_files.h"
 
+#include "base/file_io.h"
 #include "proxy/process/hooks.h"
-#include "proxy/process/roots.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -95,7 +95,7 @@ void run_files_append(const struct run_files *files, struct str suffix, struct s
 		if (!str_ends_with(str_from(file->path), suffix))
 			continue;
 		restore_file(file); /* clients get a copy while the original changes */
-		if (roots_write(file->fd, text))
+		if (file_write_all(file->fd, text))
 			restore_file(file);
 	}
 }
@@ -109,7 +109,7 @@ bool run_files_rewrite(const struct run_files *files, int fd, struct str content
 		file++;
 	if (is_in_use)
 		restore_file(file);
-	is_done = lseek(fd, 0, SEEK_SET) == 0 && roots_write(fd, contents);
+	is_done = lseek(fd, 0, SEEK_SET) == 0 && file_write_all(fd, contents);
 	if (is_in_use && is_done)
 		restore_file(file);
 	return is_done;
