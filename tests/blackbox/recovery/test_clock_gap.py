@@ -1,5 +1,7 @@
 """`serve` starts over a day after its store was last used, by a clock that may be wrong."""
+import contextlib
 import json
+import sqlite3
 import time
 
 import pytest
@@ -102,6 +104,20 @@ def test_gap_that_the_monotonic_clock_confirms_only_delays_the_purge(serve, cloc
     clock.advance(HOUR_MS / 1000)
     eventually(lambda: not is_stored())
     assert is_delayed(gate)
+
+
+def test_store_that_never_noted_the_time(serve, machine, upstream) -> None:
+    """As one of 0.10.0. Its newest write shows the gap."""
+    gate = serve(machine.env)
+    assert pay(gate) == 'created'
+    gate.stop()
+    with contextlib.closing(sqlite3.connect(gate.data / 'counterfoil.db')) as store, store:
+        assert store.execute('DELETE FROM alias WHERE op = 0').rowcount == 1
+    machine.clock_ms = 40 * DAY_MS
+    gate = serve(machine.env)
+    let_it_purge()
+    machine.clock_ms = 0
+    assert (pay(gate), upstream.effects(), is_delayed(gate)) == ('replayed', 1, True)
 
 
 def test_short_gap_delays_nothing(serve, machine) -> None:

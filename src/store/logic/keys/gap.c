@@ -16,6 +16,20 @@ static int write_mark(struct ledger *ledger, int64_t now_ms, int64_t trusted_ms,
 	return alias_write(ledger, alias_clock(&ledger->clock));
 }
 
+/* For a store without a mark: 1 if it has operations, but none of the last day. Or a failure. */
+static int has_only_old_operations(struct ledger *ledger, int64_t now_ms)
+{
+	struct row_scan scan = {SCAN_OPERATIONS, id_first_op_at(MAX(now_ms - GAP_MS, 0)),
+				INT64_MAX};
+	struct row_hit hit;
+	int r = ledger->rows->scan(ledger, &scan, &hit, 1);
+
+	if (r != 0)
+		return MIN(r, 0);
+	scan.from = 0;
+	return ledger->rows->scan(ledger, &scan, &hit, 1);
+}
+
 int gap_detect(struct ledger *ledger, struct store_purge *purge)
 {
 	const struct clock_mark *mark = &ledger->clock;
@@ -28,6 +42,8 @@ int gap_detect(struct ledger *ledger, struct store_purge *purge)
 				    LAPSE_STEP_MS;
 
 		r = write_mark(ledger, now_ms, is_confirmed ? now_ms : last_ms, now_ms);
+	} else if (r == 0 && !last_ms && (r = has_only_old_operations(ledger, now_ms)) > 0) {
+		r = write_mark(ledger, now_ms, now_ms, now_ms);
 	}
 	if (gap_holds(ledger, now_ms))
 		purge->held_ms = mark->resumed_ms + LAPSE_BELIEVED_MS - now_ms;
