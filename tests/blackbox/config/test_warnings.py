@@ -45,6 +45,16 @@ def test_check_warns_until_the_risk_is_addressed(tmp_path, risky, remedy, fix):
     assert (result.returncode, result.stderr) == (0, '')
 
 
+def test_host_that_two_upstreams_share_is_named(tmp_path):
+    def warnings(hosts):
+        file.write_text('version: 2\nupstreams:\n  a: {url: "http://127.0.0.1:9", hosts: [a.test]}\n'
+                        f'  b: {{url: "http://127.0.0.1:9", hosts: {hosts}}}\n')
+        return command('config', 'check', file).stderr.count('does not intercept 127.0.0.1:9')
+
+    file = tmp_path / 'gate.yaml'
+    assert (warnings('[b.test]'), warnings('["127.0.0.1:9"]')) == (2, 0)
+
+
 @pytest.mark.parametrize('literal', [
     probe("/a?$filter=Ref%20eq%20'{id}'&$top=1&$expand=b($select=c;$top=1)"), probe('/a({id})/$value?$id=1'),
 ])
