@@ -1215,8 +1215,8 @@ mcp:
       # With `client`, the gateway forwards the client's own value of downstream_key.header,
       # so the upstream also deduplicates a retry that reaches an empty store. It still
       # generates one if the client sent none, or if an earlier stored write sent that
-      # value. With `gateway`, it always does. Defaults to `client`, except with
-      # downstream_key.field or inbox. One of: gateway | client.
+      # value. With `gateway`, it always does. Defaults to `client` if the action itself
+      # names that header, and has no inbox. One of: gateway | client.
       # from: gateway
   # reminders.send:
     # route: POST /v1/reminders

@@ -157,7 +157,7 @@ const struct setting setting_matching_rows[] = {
 		 "downstream_key.header, so the upstream also deduplicates a retry that reaches an "
 		 "empty store. It still generates one if the client sent none, or if an earlier "
 		 "stored write sent that value. With `gateway`, it always does. Defaults to "
-		 "`client`, except with downstream_key.field or inbox."},
+		 "`client` if the action itself names that header, and has no inbox."},
 	{.name = ACTION_PREFIX "downstream_key.only_on_retry",
 	 .kind = KIND_BOOL,
 	 .at = IN_ACTION(action.downstream_key.is_retry_only),
