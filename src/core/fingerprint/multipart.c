@@ -492,9 +492,10 @@ static int describe_part(const struct reader *reader, const struct part *part,
 	if (r != 0)
 		return r;
 	out->name = parameters_value(&parameters, STR("name"));
-	out->is_file = out->bare_file_name.len ||
-		       parameters_value(&parameters, STR("filename")).at ||
-		       parameters_value(&parameters, STR("filename*")).at;
+	out->file_names[0] =
+		out->bare_file_name.len ? bare : parameters_value(&parameters, STR("filename"));
+	out->file_names[1] = parameters_value(&parameters, STR("filename*"));
+	out->is_file = out->file_names[0].at || out->file_names[1].at;
 	out->is_field = reader->is_form && !out->is_file;
 	return 0;
 }

@@ -44,6 +44,7 @@ int multipart_as_forms(struct str body, const struct media_type *media_type, str
 /* Everything points into the body. */
 struct multipart_part {
 	struct str name, id;	   /* its field name and Content-ID; either may be empty */
+	struct str file_names[2];  /* `filename` and `filename*`; or empty */
 	struct str bare_file_name; /* one that lacks the quotes that it needs; or empty */
 	struct str content;
 	bool is_file;  /* it has a file name */

@@ -4,7 +4,7 @@
  * A label is the name or Content-ID of a part that is no text field. Two different writes must stay
  * different, so only a URL that is a whole value links to one: `cid:LABEL` (RFC 2392) or
  * `SCHEME://LABEL`. A value is a part's content, or a quoted string in its JSON or markup. Files
- * are not searched.
+ * are not searched. A file name is a label too, but only for `cid:`, as in APIs that send mail.
  */
 #include "core/fingerprint/multipart_links.h"
 
@@ -20,6 +20,7 @@ struct label {
 	struct str text;
 	const char *part; /* by its content; NULL: a text field or several parts have the label */
 	size_t position;  /* among the linked ones, from 1; 0 if nothing links to it */
+	bool is_file_name;
 };
 
 struct links {
@@ -85,11 +86,12 @@ static struct label *find_label(struct links *links, struct str text, bool is_en
 /* A client's own text must not look like a position. */
 static void note_labels(void *context, const struct multipart_part *part)
 {
-	const struct str texts[] = {part->name, part->id};
+	const struct str texts[] = {part->name, part->id, part->file_names[0]};
 	struct links *links = context;
 
 	links->has_edits |= part->bare_file_name.len > 0;
 	links->is_ambiguous |= !part->is_file && str_contains(part->content, STR(POSITION));
+	links->is_ambiguous |= str_contains(part->file_names[1], STR(POSITION));
 	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
 		struct label *known = find_label(links, texts[i], false);
 
@@ -99,8 +101,9 @@ static void note_labels(void *context, const struct multipart_part *part)
 		else if (!known && texts[i].len && links->count == MULTIPART_LABELS_MAX)
 			links->is_ambiguous = true;
 		else if (!known && texts[i].len)
-			links->labels[links->count++] =
-				(struct label){texts[i], part->is_field ? NULL : part->content.at};
+			links->labels[links->count++] = (struct label){
+				texts[i], part->is_field ? NULL : part->content.at,
+				.is_file_name = texts[i].at == part->file_names[0].at};
 	}
 }
 
@@ -136,6 +139,7 @@ static void visit_value(struct links *links, struct str value)
 {
 	struct str scheme = str_cut(value, str_span(value, ALPHANUMERIC "+-"));
 	struct str rest = str_from_index(value, scheme.len), name = str_after(rest, STR("/"));
+	const struct label *label;
 
 	if (str_starts_with_nocase(value, STR("cid:"))) {
 		link_to(links, str_from_index(rest, 1), true);
@@ -145,7 +149,8 @@ static void visit_value(struct links *links, struct str value)
 	    !(str_starts_with(rest, STR("://")) || str_starts_with(rest, STR(":\\/\\/"))))
 		return;
 	name = str_after(name, STR("/"));
-	if (str_span(name, ALPHANUMERIC "_-") == name.len)
+	label = find_label(links, name, false);
+	if (label && !label->is_file_name && str_span(name, ALPHANUMERIC "_-") == name.len)
 		link_to(links, name, false);
 }
 
@@ -168,22 +173,54 @@ static void visit_links(void *context, const struct multipart_part *part)
 	}
 }
 
-/* The edits must follow the order of the text, in which Content-ID may come first or last. */
+static bool is_word_at(struct str text, size_t at, struct str word)
+{
+	struct str rest = str_from_index(text, at);
+
+	return str_starts_with(rest, word) &&
+	       !(at && str_span(str_of(rest.at - 1, 1), ALPHANUMERIC)) &&
+	       !str_span(str_cut(str_from_index(rest, word.len), 1), ALPHANUMERIC);
+}
+
+/* A client may derive it from one of the part's labels, as in `k3x.dat`. */
+static void edit_file_name(struct links *links, const struct multipart_part *part, struct str text)
+{
+	const struct label *own[] = {find_label(links, part->file_names[0], false),
+				     find_label(links, part->id, false),
+				     find_label(links, part->name, false)};
+	struct str quote = text.at == part->bare_file_name.at ? STR("\"") : STR("");
+
+	copy_until(links, text.at);
+	buf_append_str(links->out, quote);
+	for (size_t at = 0; at < text.len; at++) {
+		for (size_t i = 0; i < sizeof(own) / sizeof(own[0]); i++) {
+			if (own[i] && is_word_at(text, at, own[i]->text))
+				replace(links, str_of(text.at + at, own[i]->text.len), own[i]);
+		}
+	}
+	copy_until(links, text.at + text.len);
+	buf_append_str(links->out, quote);
+}
+
+/* The edits must follow the order of the text, in which these may come in any order. */
 static void edit_part(void *context, const struct multipart_part *part)
 {
-	struct links *links = context;
-	struct str bare = part->bare_file_name, first = part->name.len ? part->name : bare;
-	bool is_id_first = part->id.len && first.len && part->id.at < first.at;
+	struct str texts[] = {part->name, part->id, part->file_names[0], part->file_names[1]};
 
-	if (is_id_first)
-		link_to(links, part->id, false);
-	link_to(links, part->name, false);
-	if (bare.len) {
-		copy_until(links, bare.at);
-		buf_printf(links->out, "\"%.*s\"", STR_ARG(bare));
-		links->copied += bare.len;
+	for (;;) {
+		struct str *first = NULL;
+
+		for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+			if (texts[i].len && (!first || texts[i].at < first->at))
+				first = &texts[i];
+		}
+		if (!first)
+			break;
+		if (first->at == part->name.at || first->at == part->id.at)
+			link_to(context, *first, false);
+		else
+			edit_file_name(context, part, *first);
+		first->len = 0;
 	}
-	if (!is_id_first)
-		link_to(links, part->id, false);
-	visit_links(links, part);
+	visit_links(context, part);
 }

@@ -7,7 +7,7 @@
 
 #include "core/fingerprint/multipart.h"
 
-enum { MULTIPART_UNCHANGED = 1, MULTIPART_LABELS_MAX = 128 };
+enum { MULTIPART_UNCHANGED = 1, MULTIPART_LABELS_MAX = 256 };
 
 /*
  * Appends a Content-Type and a body, for comparison only, in which each linked label is its

@@ -71,6 +71,15 @@ def named(template: str, *names: str) -> list[Body]:
     return [multipart(field('kind', template.replace('NAME', name)), file(name)) for name in names or ('front', 'back')]
 
 
+def called(template: str, *labels: str) -> list[Body]:
+    return [video(label, file_name=template.replace('NAME', label)) for label in labels or ('aaa', 'bbb')]
+
+
+def inline(link: str, name: str, content: str = 'logo') -> Body:
+    """As mailgun.js sends an image."""
+    return multipart(field('html', f'<img src="{link}">'), file('inline', content, f'"{name}"'), file('inline'))
+
+
 def text_parts(link: str) -> Body:
     parts = [(f'{field(name, "")[0]}\r\nContent-ID: <id-{name}>', name) for name in 'ab']
     return multipart(field('use', f'cid:id-{link}'), *parts)
@@ -79,11 +88,16 @@ def text_parts(link: str) -> Body:
 SAME = {
     'field': [video('aaa'), video('bbb')],
     'unquoted file name': [video(label, file_name='Отчёт 1.pdf') for label in ('aaa', 'bbb')],
-    'JSON': [album('ab', a='1', b='2'), album('yx', y='1', x='2')],
+    'JSON': [album('pq', p='1', q='2'), album('yx', y='1', x='2')],
     'escaped JSON': named('{"media": "attach:\\/\\/NAME"}', 'k1', 'k2'),
     'another scheme': named('part://NAME', 'k1', 'k2'),
     'Content-ID': [soap('aaa'), soap('bbb')],
     'Content-ID in a form': [mail('aaa'), mail('bbb')],
+    'label in its file name': called('"NAME.dat"'),
+    'label in an unquoted file name': called('my NAME.dat'),
+    'label in both file names': called("x-NAME.dat; filename*=utf-8''x-NAME.dat"),
+    'label that a word happens to contain': called('"clip1.mp4"', '1', '2'),
+    'file name as cid': [inline(f'cid:{name}', name) for name in ('k1.png', 'k2.png')],
     'no links': [multipart(field('a', '1'), file('f')) for _ in range(2)],
 }
 DIFFERENT = {
@@ -92,6 +106,13 @@ DIFFERENT = {
     'bytes by Content-ID': [soap('aaa'), soap('bbb', 'other')],
     'file name': [video('aaa'), video('bbb', file_name='"b.mp4"')],
     'unquoted file name': [video('aaa', file_name=name) for name in ('a b', 'a c')],
+    'rest of a file name': [*called('"NAME.jpg"', 'aaa'), *called('"NAME.png"', 'bbb')],
+    'word that contains the label': called('"clipNAME.mp4"', '1', '2'),
+    'label of another part': [multipart(field('video', f'attach://{name}'), file(name), file('f', 'x', f'"{name}.dat"'))
+                              for name in ('aaa', 'bbb')],
+    'file name like a position': [*called('"NAME.dat"', 'aaa'), *called('"linked-part-1.dat"', 'bbb')],
+    'bytes by file name': [inline('cid:k1.png', 'k1.png'), inline('cid:k2.png', 'k2.png', 'other')],
+    'file name in another scheme': [inline(f'attachment://{name}', name) for name in ('front', 'back')],
     'another field': [video('aaa', 'clip', field('caption', 'aaa')), video('bbb', 'clip', field('caption', 'bbb'))],
     'swapped links': [album('ab', a='1', b='2'), album('ba', a='1', b='2')],
     'link to another file': [album('a', a='1', b='1'), album('b', a='1', b='1')],
