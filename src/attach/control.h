@@ -55,6 +55,7 @@ struct attach_task {
 struct attach_server {
 	uint64_t secrets, destination;
 	uint64_t arguments, variables; /* all that an installed entry gives it; 0: unknown */
+	uint64_t environment;	       /* also what it inherits; stands in for unknown variables */
 };
 
 struct attach_hello {

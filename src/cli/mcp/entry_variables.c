@@ -9,10 +9,21 @@
 #include "mcp/install/host_file.h"
 
 struct search {
-	const char *server;
+	const char *server, *host_file;
 	struct buf *names;
 	bool is_found;
 };
+
+/* After a move, another file may have an entry of this name that did not start this wrapper. */
+static bool has_host_file(const struct rewrite_entry *entry, const char *host_file)
+{
+	const struct document_node *args = document_member(entry->table, STR("args"));
+	const struct document_node *item = args ? args->first : NULL;
+
+	while (host_file && item && !document_is_string(item, host_file))
+		item = item->next;
+	return !host_file || item;
+}
 
 static void add_names(void *owner, const struct rewrite_entry *entry)
 {
@@ -23,7 +34,7 @@ static void add_names(void *owner, const struct rewrite_entry *entry)
 
 	if (!str_equal(entry->server, str_from(search->server)))
 		return;
-	search->is_found |= entry->is_installed;
+	search->is_found |= entry->is_installed && has_host_file(entry, search->host_file);
 	for (; item; item = item->next)
 		buf_printf(search->names, "%.*s%c", STR_ARG(item->name), '\0');
 	for (item = listed ? listed->first : NULL; item; item = item->next) {
@@ -44,7 +55,7 @@ static void search_file(void *search, const char *host, const char *path)
 
 bool entry_variables_find(const char *host_file, const char *server, struct buf *out)
 {
-	struct search search = {server, out};
+	struct search search = {server, host_file, out};
 
 	if (host_file)
 		search_file(&search, NULL, host_file);

@@ -75,6 +75,7 @@ int sender_digests_make(const struct sender_rules *rules, const struct request_s
 	add_number(&it, HEADER_FACT, STR("destination"), (uint64_t)sender->destination);
 	add_number(&it, HEADER_FACT, STR("arguments"), sender->arguments);
 	add_number(&it, HEADER_FACT, STR("variables"), sender->variables);
+	add_number(&it, HEADER_FACT, STR("environment"), sender->environment);
 	if (upstream) {
 		add(&it, HEADER_UPSTREAM, upstream->name, STR(""));
 		add_number(&it, HEADER_UPSTREAM, STR(DIRECTORY), (uint64_t)sender->directory);
@@ -272,7 +273,8 @@ struct comparing {
 	const struct sender_rules *rules;
 	bool is_query, is_same_user;
 	bool ignores_entry;
-	bool lacks_sources; /* one of the two does */
+	bool knows_variables; /* both wrappers found their entries */
+	bool lacks_sources;   /* one of the two does */
 	struct sender_comparison result;
 };
 
@@ -291,7 +293,7 @@ static void compare_fact(struct comparing *it, struct str name, enum header_chan
 	const struct header_name none = {HEADER_FACT, STR("")};
 
 	it->result.may_be_other |= str_equal(name, STR("destination"));
-	if (it->is_query)
+	if (it->is_query || (it->knows_variables && str_equal(name, STR("environment"))))
 		return;
 	if (str_equal(name, STR("attempt")))
 		it->result.is_other_attempt = true;
@@ -300,7 +302,7 @@ static void compare_fact(struct comparing *it, struct str name, enum header_chan
 			action && action->unique.is_per_task && change == HEADER_CHANGED;
 	else if (str_equal(name, STR("secret")))
 		relate(it, SENDER_OTHER_CREDENTIAL, none);
-	else if (!name_is_among(name, "arguments variables"))
+	else if (!name_is_among(name, "arguments variables environment"))
 		relate(it, SENDER_OTHER_DESTINATION, none);
 	else if (change == HEADER_CHANGED && !it->ignores_entry) /* 0.10.0 stored neither */
 		relate(it, SENDER_OTHER_ENTRY, none);
@@ -352,7 +354,8 @@ static void compare_source(struct comparing *it, struct str name)
 			    : relation == SENDER_OTHER_ENTRY	 ? STR(ENTRY_SOURCE)
 								 : STR(SECRET_SOURCE);
 
-	it->lacks_sources |= str_equal(name, STR(SOURCES_KNOWN));
+	it->lacks_sources |= str_equal(name, STR(SOURCES_KNOWN)) ||
+			     (relation == SENDER_OTHER_ENTRY && !it->knows_variables);
 	if (!it->lacks_sources && str_starts_with(name, prefix))
 		differences_add(&it->result.sources, str_from_index(name, prefix.len));
 }
@@ -394,7 +397,7 @@ static void compare_entry(void *context, struct header_name name, enum header_ch
 struct inventory {
 	const struct settings *settings;
 	struct str upstream;
-	bool has_credential;
+	bool has_credential, has_variables;
 	bool is_wrapped;
 };
 
@@ -405,6 +408,7 @@ static void take_inventory(void *context, struct header_name name, enum header_c
 	if (name.kind == HEADER_UPSTREAM)
 		it->upstream = name.text;
 	it->is_wrapped |= name.kind == HEADER_UPSTREAM && str_equal(name.text, STR(DIRECTORY));
+	it->has_variables |= name.kind == HEADER_FACT && str_equal(name.text, STR("variables"));
 	it->has_credential |= name.kind == HEADER_FACT ? str_equal(name.text, STR("secret"))
 						       : sender_is_credential(it->settings, name);
 }
@@ -440,6 +444,7 @@ struct sender_comparison sender_compare(const struct sender_rules *rules, struct
 	header_digests_visit(given, STR(""), take_inventory, &own);
 	upstream = settings_upstream(rules->settings,
 				     own.upstream.len ? own.upstream : first.upstream);
+	it.knows_variables = first.has_variables && own.has_variables;
 	it.ignores_entry = upstream && upstream->same_user;
 	it.is_same_user = it.ignores_entry && own.has_credential;
 	header_digests_visit(stored, given, compare_entry, &it);

@@ -23,8 +23,8 @@ struct request_sender {
 	struct str host;     /* that an intercepted client asked for; or empty */
 	struct str path;     /* of an intercepted tool call, below its server's URL; or empty */
 	int64_t destination; /* of a local MCP server; another one is another caller. Or 0 */
-	uint64_t arguments, variables;	      /* digests of its installed entry, under `by`; or 0 */
-	const struct attach_sources *sources; /* of that server's identity; or NULL */
+	uint64_t arguments, variables, environment; /* of its installed entry, under `by`; or 0 */
+	const struct attach_sources *sources;	    /* of that server's identity; or NULL */
 	int64_t directory; /* digest of a wrapped server's working directory; or 0 */
 	/* Its path, if an equal write from another directory is another write; or empty. */
 	struct str own_directory;

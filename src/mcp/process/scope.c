@@ -284,6 +284,7 @@ void mcp_scope_identify(char *const *command, struct attach_hello *hello)
 
 	hello->command = (int64_t)server;
 	add_environment(&environment, &server, hello);
+	hello->identity.environment = environment | 1;
 	for (char *const *word = command; word[0] && word[1]; word++)
 		mcp_identity_add_argument(hello, str_from(word[0]), str_from(word[1]));
 	hello->destination = (int64_t)((server - (uint64_t)hello->command) | 1);

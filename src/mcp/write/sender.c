@@ -46,6 +46,7 @@ static void read_local(struct mcp_call *call, struct request_sender *sender)
 	} else if (is_from_host && action->unique.count) {
 		sender->arguments = server->arguments;
 		sender->variables = server->variables;
+		sender->environment = server->environment;
 	}
 	sender->directory = hello->directory;
 	sender->destination = (int64_t)server->destination;

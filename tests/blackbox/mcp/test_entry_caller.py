@@ -86,6 +86,24 @@ def test_an_entry_of_0_10_0_is_found_in_its_hosts_file(user: User) -> None:
     assert outcome(call(user, file, cwd=user.home)) == 'other-caller'
 
 
+@pytest.mark.every_case
+@pytest.mark.parametrize('old, new', [('"test.db"}', '"live.db"}'), ('"env": {', '"env": {"REPO": "live", ')],
+                         ids=['changed', 'added'])
+def test_a_moved_entry_replays_until_it_is_edited(user: User, old: str, new: str) -> None:
+    """The project has another entry of that name, which says nothing of this one's variables."""
+    file = install(user)
+    user.run('mcp', 'install', '--config', user.file, user.add('.mcp.json', shop=user.server('shop')))
+    assert outcome(call(user, file)) == 'created'
+    file = file.rename(file.with_name('moved.json'))
+    assert outcome(call(user, file, cwd=user.home)) == 'replayed'
+    edit(file, old, new)
+    assert [outcome(call(user, file, cwd=cwd)) for cwd in (None, user.home)] == ['other-caller'] * 2
+    edit(file, new, old)
+    assert 'mcp install' in text(call(user, file, EDITOR='another'))
+    user.run('mcp', 'install', '--config', user.file, file)
+    assert outcome(call(user, file, EDITOR='another')) == 'replayed' and effects(user) == 1
+
+
 def test_the_variables_that_codex_passes_on_count(user: User) -> None:
     entry = user.server('shop')
     file = write(user.home / '.codex/config.toml', f'[mcp_servers.shop]\ncommand = "{entry["command"]}"\n'

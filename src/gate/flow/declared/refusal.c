@@ -120,7 +120,8 @@ static void advise_caller(const struct request *request, const struct sender_com
 				"resolve or op repeat --free-key.");
 	else if (sender->relation == SENDER_OTHER_ENTRY)
 		buf_printf(out,
-			   "If the server still writes to the same place, restore its entry, or "
+			   "If the server still writes to the same place, restore its entry, run "
+			   "mcp install after a move, or "
 			   "set `same_user: true` on it under mcp_servers. Otherwise give it "
 			   "another name or --data directory, where the write is sent again.");
 	else if (sender->relation == SENDER_OTHER_DESTINATION)
@@ -141,7 +142,7 @@ static void advise_caller(const struct request *request, const struct sender_com
 enum step declared_refuse_caller(struct request *request, const struct sender_comparison *sender)
 {
 	static const char *const causes[] = {
-		[SENDER_OTHER_ENTRY] = "before this server's entry was changed",
+		[SENDER_OTHER_ENTRY] = "before this server's entry or environment was changed",
 		[SENDER_OTHER_CREDENTIAL] = "with another credential",
 		[SENDER_OTHER_USER] = "by another user",
 		[SENDER_OTHER_DESTINATION] =
