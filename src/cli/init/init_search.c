@@ -648,9 +648,11 @@ static void state_limits(const struct attempt *it)
 	if (is_scan(it) && !template_has(search, STR(TEMPLATE_SINCE)) &&
 	    !template_has(search, STR(TEMPLATE_SINCE_UNIX)) &&
 	    !template_has(search, STR(TEMPLATE_MARKER)))
-		init_note(write,
-			  "the scan reads one page. Filter it by {since}, or add scan.paging",
-			  STR(""));
+		init_note(
+			write,
+			"the scan reads one page, and may not notice a silent cut below 10 items. "
+			"Filter it by {since}, or add scan.paging",
+			STR(""));
 	else if (!is_scan(it) && it->place.is_listed && !it->search->is_command &&
 		 !it->response.reference.len && !json_member(it->samples->hit, STR("id")))
 		init_note(write,

@@ -330,7 +330,8 @@ static enum sight only_others(struct judging *judging)
 	if (!size.len)
 		return blurred(judging,
 			       "The result may be partial: it may fill the API's default page. "
-			       "Narrow the search, or ask for a larger page, as with limit=100.");
+			       "Use the API's own parameter for a filter or a larger page. Then "
+			       "check that op probe finds a completed write.");
 	return blurred_at(judging, "The result may be partial: it has as many items as", size,
 			  ". Narrow the search, or ask for a larger page.");
 }

@@ -323,8 +323,10 @@ static void check_page_size(const struct page *page, const struct rule_inquiry *
 				 ". Raise that, filter the list or set scan.paging.");
 	else
 		page->scan->no_absence =
-			"The list may fill the API's default page. Filter it, ask for a larger "
-			"page, as with limit=100, or set scan.paging.";
+			"The list may fill the API's default page. Set scan.paging, or use the "
+			"API's "
+			"own parameter for a filter or a larger page. Then check that op probe "
+			"finds a completed write.";
 }
 
 /*
