@@ -135,12 +135,23 @@ async function refuseOldNode() {
 	process.exit(1);
 }
 
+// A proxy would reach its own loopback interface. A run's proxy has its own exceptions.
+function exemptLoopback() {
+	const listed = process.env.no_proxy ?? process.env.NO_PROXY ?? '';
+	const own = process.argv.filter(word => URL.canParse(word)).map(url => new URL(url).hostname)
+		.filter(host => /^(127(\.\d+){3}|0\.0\.0\.0|.+\.localhost)$/.test(host));
+
+	if (listed !== '*' && !process.env.COUNTERFOIL_RUN)
+		process.env.no_proxy = [listed, 'localhost', '127.0.0.1', '[::1]', ...own].filter(Boolean).join();
+}
+
 async function patch(program) {
 	if (process.versions.node.localeCompare(NODE_MIN, 'en', {numeric: true}) < 0) await refuseOldNode();
 	delete process.env.COUNTERFOIL_BRIDGE_KEY;
 	process.argv.push(...OPTIONS);
 	for (const name of ['HTTP_PROXY', 'http_proxy', 'HTTPS_PROXY', 'https_proxy'])
 		if (/^[^/]+\/?$/.test(process.env[name] ?? '')) process.env[name] = `http://${process.env[name]}`;
+	exemptLoopback();
 	subscribe('undici:client:connectError', ({error}) => connectErrors.add(error));
 	subscribe('undici:request:headers', ({request, response}) => {
 		if (request.method === 'POST' && [301, 302, 303].includes(response.statusCode)) redirects++;

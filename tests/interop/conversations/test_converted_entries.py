@@ -205,6 +205,13 @@ def test_the_proxy_of_a_host_that_filters_variables_is_used(shop):
     assert set(shop.ask('/state')['tunnels']) == {'shop.invalid:80'}
 
 
+@pytest.mark.parametrize('name', ['127.0.0.1', 'localhost'])
+def test_a_loopback_server_is_not_proxied(shop, name):
+    shop.start('both').convert(url=f'http://{name}:{shop.port}/mcp')
+    client = shop.connect(http_proxy=shop.url, no_proxy='other.invalid', NO_PROXY='')
+    assert outcome(client.call('order', item='a')) == 'created' and not shop.ask('/state')['tunnels']
+
+
 def test_the_ca_of_a_host_that_filters_variables_is_trusted(shop, tmp_path_factory):
     certs = Certificates(tmp_path_factory.mktemp('certs'), 'localhost')
     shop.start(certs.certificate, certs.key).convert(url=f'https://localhost:{shop.port}/mcp')
