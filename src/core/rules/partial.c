@@ -13,8 +13,7 @@
 #include <stdio.h>
 
 enum { POINTER_MAX = 1024, INDEX_TEXT = 24, OTHERS_MAX = 32 };
-/* A list may have been cut without any sign if it has exactly SMALL_PAGE items, or is long. */
-enum { SMALL_PAGE = 5, DEFAULT_PAGE_MIN = 10 };
+enum { DEFAULT_PAGE_MIN = 10 }; /* a list this long may have been cut without any sign */
 
 struct walk {
 	const struct rule_inquiry *inquiry;
@@ -322,7 +321,6 @@ bool partial_may_fill_page(const struct rule_inquiry *inquiry, const struct inqu
 	if (inquiry->query)
 		read_search_signs(inquiry->query->string, &signs);
 	*out_size = signs.filled;
-	return !signs.is_last &&
-	       (signs.filled.len || ((seen == SMALL_PAGE || seen >= DEFAULT_PAGE_MIN) &&
-				     !signs.has_total && !signs.has_room));
+	return !signs.is_last && (signs.filled.len || (seen >= DEFAULT_PAGE_MIN &&
+						       !signs.has_total && !signs.has_room));
 }

@@ -324,9 +324,8 @@ static void check_page_size(const struct page *page, const struct rule_inquiry *
 	else
 		page->scan->no_absence =
 			"The list may fill the API's default page. Set scan.paging, or use the "
-			"API's "
-			"own parameter for a filter or a larger page. Then check that op probe "
-			"finds a completed write.";
+			"API's own parameter for a filter or a larger page. Then check that op "
+			"probe finds a completed write.";
 }
 
 /*

@@ -230,15 +230,14 @@ def test_full_page_proves_no_absence(user: User, query: str, listed: Callable[[l
 @pytest.mark.parametrize('query, listed, fault, result', [
     ('', lambda items: items[:20], '502 after', (22, 1)),
     ('', lambda items: {'data': items[:20]}, '502 after', (22, 1)),
-    ('', lambda items: items[:5], '502 after', (22, 1)),
     ('?limit=100', list, '502 before', (0, 1)),
     ('', lambda items: {'data': items, 'total': len(items)}, '502 before', (0, 1)),
     ('', lambda items: {'data': items, 'has_more': False}, '502 before', (0, 1)),
     ('', lambda items: newest(items)[:20], '502 before', (0, 1))],
-    ids=['cut', 'cut in an envelope', 'cut at five', 'room', 'total', 'end mark', 'reaches older items'])
+    ids=['cut', 'cut in an envelope', 'room', 'total', 'end mark', 'reaches older items'])
 def test_long_list_needs_a_sign_of_its_end(user: User, query: str, listed: Callable[[list[Item]], object], fault: str,
                                            result: tuple[int, int]) -> None:
-    """The list was short for `init`. Some of these APIs stop at 5 or 20 items without saying so."""
+    """The list was short for `init`. Some of these APIs stop at 20 items without saying so."""
     board = Board(listed=listed)
     init(user, board, '--marker', 'ref', '--search', f'GET /v1/messages{query}')
     for number in range(25):
