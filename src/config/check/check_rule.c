@@ -282,10 +282,7 @@ static void check_key_field(struct reading *reading, const struct action_draft *
 		return;
 	if (holds_token && rest.len == 0)
 		return; /* one field is both: the gateway replaces the caller's key with its own */
-	if (!action->has_fields) {
-		what = "requires the action to declare fields";
-		mend = "declare fields, or use a header";
-	} else if (holds_token) {
+	if (holds_token) {
 		what = "is a parent of token.pointer";
 		mend = "use the same field for both, or two separate fields";
 	} else if (action_field(action->fields, action->field_count, field)) {
