@@ -29,6 +29,7 @@ TYPED = ROUTE | {'unique': UNIQUE, 'unknown_fields': 'keep',
                  'fields': {'invoice': {'type': 'string'}, 'part': {'type': 'integer'}}}
 PLAIN = {'actions': {'payments': TYPED}}
 GLOBAL = {'actions': {'payments': TYPED | {'unique': UNIQUE | {'scope': 'global'}}}}
+HOURLY = {'actions': {'payments': TYPED | {'unique': {'by': ['invoice'], 'for': '1h'}}}}
 NAMED = {'undeclared': 'record', 'actions': {'payments': ROUTE | {'unique': UNIQUE}}}
 KEYED = {'actions': {'payments': ROUTE}}
 SCOPED = {'actions': {'payments': ROUTE | {'token': {'header': 'X-Request-Key', 'scope': 'action'}}}}
@@ -196,6 +197,7 @@ RECORDINGS = {
     # Open writes
     'serve-unknown': Recording(GENERATE, (), lost(), 'unknown'),
     'serve-keyed-unknown': Recording({}, (), lost('k1'), 'unknown'),
+    'serve-hourly-unknown': Recording(HOURLY, (), lost('k1'), 'unknown'),
     'proxy-unknown': Recording(API_KEYS, (), lost(), 'unknown'),
     'run-unknown': Recording(NO_FILE, HOST, lost(), 'unknown'),
     'run-unknown-file': Recording({}, (), lost(), 'unknown'),

@@ -11,7 +11,7 @@ from harness.changes import accept, confirm_move
 from harness.postgres import ON_POSTGRES
 
 from .scenario import ORIGIN
-from .stored_v1 import REMOTE, new_site, recorded, tool, unpack
+from .stored_v1 import REMOTE, ROUTE, new_site, recorded, tool, unpack
 
 FIXTURE = pathlib.Path(__file__).with_name('keys-0.6.0.tar.xz')
 
@@ -48,6 +48,25 @@ def test_business_key_holds(site, with_other_token):
     if site.entrance != 'serve':
         site.begin(site.file(moved('part', 'invoice'), same_user=True))
         assert site.pay('second') == 'replayed'
+
+
+@pytest.mark.parametrize('name', ['run-record'])
+def test_route_parameter_stays_a_part_of_the_key(site):
+    site.begin(site.file({'version': 2, 'actions': {'pay': ROUTE | {'unique': {'by': ['invoice', 'shop', 'part']}}}}))
+    assert [site.pay(), site.pay(path='/shops/8/pay')] == ['replayed', 'sent']
+
+
+@pytest.mark.parametrize('name', ['serve'])
+def test_idempotency_key_that_got_a_replay_is_bound_to_that_write(site):
+    site.begin(site.file(moved('part', 'invoice')))
+    assert [site.pay(key='k2'), site.pay(key='k2'), site.pay(key='k2', part=2)] == ['replayed', 'replayed', 422]
+
+
+@pytest.mark.parametrize('name', ['serve', 'run'])
+def test_request_with_a_further_credential_is_another_caller(site):
+    site.begin(site.file(moved('part', 'invoice')))
+    site.headers['X-Api-Key'] = 'other'
+    assert site.pay() == 403 and 'other-caller' in site.said
 
 
 @pytest.mark.parametrize('name', ['wrapped', 'wrapped-only', 'remote', 'remote-only'])

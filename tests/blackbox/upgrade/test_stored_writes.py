@@ -10,7 +10,7 @@ import pytest
 from harness.changes import accept, reload
 from harness.postgres import ON_POSTGRES
 from harness.rules import money, needed
-from harness.upstream import answer
+from harness.upstream import Hold, answer, held
 from harness.waiting import eventually
 
 from .stored_v1 import PATH, REMOTE, ROUTE, recorded
@@ -155,10 +155,12 @@ def test_task_needs_acceptance(site):
 
 
 @pytest.mark.parametrize('name', ['proxy-task-unsent'])
-def test_unsent_write_leaves_its_task_when_it_is_sent(site):
-    begin(site, declared(site))
+@pytest.mark.parametrize('action', ['payments', 'charges'])
+def test_unsent_write_leaves_its_task_when_it_is_sent(site, action):
+    settings = RECORD | {'actions': {action: ROUTE}}
+    begin(site, settings)
     assert site.pay(key='k1') == 'sent'
-    begin(site, declared(site))
+    begin(site, settings)
     assert site.pay(key='k1') == 'replayed'
 
 
@@ -256,6 +258,14 @@ def test_unknown_write_holds_its_path_only_while_it_needs_an_operator(site, othe
     assert site.pay(key='', invoice='B') == other and is_held(site, key='')
 
 
+@pytest.mark.parametrize('name, seconds_later', [('serve-hourly-unknown', 2 * HOUR)])
+def test_write_that_is_resolved_after_the_end_of_its_business_key_is_not_repeated(site):
+    begin(site, declared(site, unique={'by': ['invoice'], 'for': '1h'}))
+    assert site.pay() != 'sent'
+    site.op('resolve', operation(site)['id'], '--happened', '--why', 'checked')
+    assert site.pay() not in ('sent', 503) and site.pay(invoice='B') == 'sent'
+
+
 @pytest.mark.parametrize('name', ['run-unknown'])
 @pytest.mark.parametrize('has_action', [False, True])
 def test_report_of_a_run_names_the_command_that_ends_a_hold(site, has_action):
@@ -286,7 +296,12 @@ def test_write_that_the_gateway_may_send_holds_its_path(site, name):
 @pytest.mark.parametrize('name', ['serve-approval'])
 def test_write_that_is_approved_after_the_move_is_sent_once(site):
     begin(site, RECORD | {'actions': {'payments': ROUTE | BY_INVOICE | APPROVAL}})
+    hold = Hold()
+    site.upstream.plan(PATH, held(hold))
     approve(site)
+    hold.wait_entered()
+    assert is_held(site, key='') and 'in flight' in site.said
+    hold.release()
     eventually(lambda: operation(site)['state'] == 'completed')
     assert is_refused_for_good(site, key='') and site.upstream.effects() == 1
 
