@@ -220,6 +220,16 @@ def test_client_cannot_avoid_approval(start, remote, undeclared):
             assert remote.calls() == 0, (remote.host, client.path, content, headers)
 
 
+def test_another_host_gets_neither_the_rules_nor_the_credential_of_the_server(start, remote):
+    with contextlib.ExitStack() as stack:
+        other = RemoteServer()
+        stack.callback(other.stop)
+        fleet = start(APPROVAL, upstreams={'api': {'url': other.url, 'hosts': [other.host]}}, undeclared='record')
+        fleet.server = other
+        assert text(Client(fleet).connect().call()) == 'result 1' and not remote.calls()
+        assert {seen.get('Authorization') for seen in other.seen()} == {'Bearer ann'}
+
+
 def test_undeclared_server_works_under_record(start, remote):
     client = Client(start(stored=False, undeclared='record', mcp_servers={},
                           actions={'pay': {'route': 'POST /pay', 'upstream': 'tracker'}})).connect()

@@ -69,6 +69,14 @@ def test_cancelling_a_read_is_forwarded(host, client):
     assert host.received('cancelled') and not client.unclaimed
 
 
+def test_read_that_is_cancelled_while_the_tools_are_listed_is_not_sent(host, client):
+    call = {'jsonrpc': '2.0', 'id': 'x', 'method': 'tools/call', 'params': {'name': 'look'}}
+    cancel = {'jsonrpc': '2.0', 'method': 'notifications/cancelled', 'params': {'requestId': 'x'}}
+    client.send_line(f'{json.dumps(call)}\n{json.dumps(cancel)}'.encode())
+    client.call('look')
+    assert len(host.received('tools/call')) == 1 and not client.unclaimed
+
+
 @pytest.mark.slow
 def test_server_junk_goes_to_the_log(host, client):
     assert outcome(client.call(print=['Listening...', '{"level":"info"}', '[' * 10000])) == 'created'

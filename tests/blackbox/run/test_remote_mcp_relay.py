@@ -121,6 +121,22 @@ def test_progress_logs_and_questions_arrive_before_the_result(connect, remote, n
     assert text(next(messages)['result']) == 'result 1'
 
 
+def test_gateway_responds_to_the_server_if_the_client_accepts_no_stream(connect, remote):
+    def work(exchange):
+        open_stream(exchange)
+        send_chunks(exchange, event(message(method='notifications/message', params={'data': 'working'})),
+                    event(message(id='ping', method='ping')), event(message(id='ask', method='elicitation/create')))
+        eventually(lambda: len(remote.received(None)) == 2)
+        send_chunks(exchange, event(remote.response_to(exchange.request.json())), b'')
+
+    client = connect()
+    client.headers['Accept'] = 'application/json'
+    remote.on('tools/call', work)
+    [response] = client.begin().messages()
+    replies = {each.json()['id']: each.json() for each in remote.received(None)}
+    assert text(response['result']) == 'result 1' and replies['ping']['result'] == {} and 'error' in replies['ask']
+
+
 @pytest.mark.parametrize('method, params', [('tools/call', {'name': 'get_issue'}), ('tools/list', {})])
 def test_client_resumes_the_stream_of_a_read(connect, remote, method, params):
     """Event ids pass in both directions."""
