@@ -61,6 +61,18 @@ def test_a_renewed_credential_ends_the_backoff(gate, upstream, path, token, key)
     assert upstream.last(path).get('Authorization') == 'Bearer new' and upstream.effects(path) == 1
 
 
+def test_only_a_renewed_credential_ends_the_backoff_after_a_403(gate, upstream, path, token, key):
+    upstream.plan(path, answer(403, [('Retry-After', '60')], works=False))
+    operation = pay(gate, path, token, key, 'old').operation
+    Person(gate).approve(operation)
+    upstream.wait_seen(path)
+    gate.wait_state(operation, 'queued', headers=headers(key, 'old'))
+    for credential in 'old', 'new':
+        pay(gate, path, token, key, credential)
+    gate.wait_state(operation, 'completed', headers=headers(key, 'new'))
+    assert [seen.get('Authorization') for seen in upstream.seen(path)] == ['Bearer old', 'Bearer new']
+
+
 @pytest.mark.parametrize('status', [401, 429])
 def test_another_account_replaces_an_approved_write_only_after_401(start_gate, upstream, path, status):
     # With the default accounts, a new token is a new account, which needs its own approval.

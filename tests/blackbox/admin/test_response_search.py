@@ -62,8 +62,11 @@ def test_default_reference(gate, upstream, token, response, reference):
     assert (operation['reference'], operation['host']) == (reference, f'127.0.0.1:{upstream.port}')
 
 
-def test_the_id_of_a_session_is_not_a_reference(gate, upstream, token):
-    assert write(gate, upstream, token, said({'id': UUID}), '/api/session')['reference'] is None
+@pytest.mark.parametrize('name, reference', [
+    ('session', None), ('sign-in', None), ('login.cgi', None), ('loginCustomer', None), ('auth-with-password', None),
+    ('auth-service', UUID), ('pre-auth', UUID), ('log-entries', UUID)])
+def test_the_id_of_a_session_is_not_a_reference(gate, upstream, token, name, reference):
+    assert write(gate, upstream, token, said({'id': UUID}), f'/api/{name}')['reference'] == reference
 
 
 def test_an_operator_may_give_two_edits_the_same_reference(gate, upstream, token):

@@ -54,6 +54,13 @@ def test_operation_id_may_have_spaces(tmp_path, name, key):
     assert routes(protect(tmp_path, content, f'op:{name} {key}')) == ['/a']
 
 
+def test_nullable_types(tmp_path):
+    # A list of patches does not compete with the object, even if it may be null.
+    write = operation(TEXT | {'type': ['null', 'object']})
+    write['requestBody']['content']['application/json-patch+json'] = {'schema': {'type': ['array', 'null']}}
+    assert_has_text(tmp_path, document({'/notes': write}), '/notes')
+
+
 def test_swagger_2(tmp_path):
     assert_has_text(tmp_path, document({
         '/issues': {'parameters': [{'name': 'body', 'in': 'body', 'schema': {'$ref': '#/definitions/Issue'}}]},

@@ -16,6 +16,8 @@ def config_of_file(upstream, tmp_path_factory):
         'paid': {'route': 'POST /paid/{n}', **inbox, 'unique': {'by': ['order']}},
         'folded': {'route': 'POST /folded/{n}', **inbox,
                    'unique': {'by': ['order'], 'ignore_case': ['order']}},
+        'probed': {'route': 'POST /probed/{n}', **inbox, 'unique': {'by': ['order']},
+                   'probe': {'get': '/events/{token}', 'found': {'status': 200}}},
     })
 
 
@@ -46,9 +48,11 @@ def test_unknown_event_holds_the_second(gate, upstream, number, token):
 
 
 @pytest.mark.every_case
-@pytest.mark.parametrize('more, continues', [({}, True), ({'note': 'changed'}, False)])
-def test_second_event_continues_or_replaces_an_unsent_one(gate, upstream, number, token, more, continues):
-    path = f'/paid/{number}'
+@pytest.mark.parametrize('action, more, continues', [
+    ('paid', {}, True), ('paid', {'note': 'changed'}, False),
+    ('probed', {}, False)])  # its probe would search for the ID of the first event
+def test_second_event_continues_or_replaces_an_unsent_one(gate, upstream, number, token, action, more, continues):
+    path = f'/{action}/{number}'
     upstream.plan(path, answer(429, works=False))
     first = deliver(gate, path, f'{token}-1', token)
     second = deliver(gate, path, f'{token}-2', token, **more)

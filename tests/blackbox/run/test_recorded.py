@@ -132,6 +132,17 @@ def test_a_failing_store_stops_no_write(start_gate, plain, tmp_path):
     eventually(lambda: set(states(gate)) == {'completed'})
 
 
+@needs_machine
+@on_sqlite
+def test_a_slow_store_does_not_hold_back_the_response(start_gate, plain, tmp_path):
+    machine = Machine(tmp_path, tmp_path / 'data')
+    gate = start_gate(plain, config(plain, **SERVED), data=tmp_path / 'data', env=machine.env)
+    machine.sync_ms = 2000
+    assert gate.post('/x', 'k').status == 201 and 'completed' not in states(gate)
+    machine.sync_ms = 0
+    eventually(lambda: states(gate) == ['completed'])
+
+
 @on_sqlite
 def test_a_restore_stops_only_declared_writes(shell, plain):
     Agent(shell, plain, None).run.end()
