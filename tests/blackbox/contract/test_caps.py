@@ -262,6 +262,7 @@ def test_write_counts_in_the_period_of_its_claim(start_gate, upstream, number, c
     assert shop.used() == {'writes': 1, 'EUR': 98}
     assert (shop.send().status, shop.used()) == (201, {'writes': 2, 'EUR': 147})
     advance(40 * DAY)
+    advance(3600)  # nothing is purged for an hour after a gap
     eventually(lambda: samples(gate)['counterfoil_operations_purged_total'])
     assert shop.send('D').status == 201
     shop.operate('resolve', second, '--did-not', '--no-retry')

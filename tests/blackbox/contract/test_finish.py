@@ -187,6 +187,7 @@ def test_write_that_was_not_made_stays_listed_for_30_days(own_shop, clock):
         shop.gate.stop()
         clock.advance(days * 86400)
         shop.gate.restart()
+        clock.advance(3600)  # nothing is purged for an hour after a gap
         eventually(lambda each=ordinary: shop.gate.operator(f'/api/operations/{each.operation}').status == 404)
         if days != 5:
             assert shop.is_listed(first)

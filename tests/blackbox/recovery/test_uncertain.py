@@ -24,7 +24,8 @@ def config_of_file(upstream):
     return ruled(upstream, ACTIONS, outbox=OUTBOX)
 
 
-@pytest.mark.parametrize('name, status', [('plain', 503), ('unlisted', 503), ('outbox', 503), ('unique', 302)])
+@pytest.mark.parametrize('name, status', [('plain', 503), ('unlisted', 503), ('outbox', 503), ('unique', 302),
+                                          ('plain', 302)])
 def test_ambiguous_status_is_not_retried(endpoint, name, status):
     api = endpoint(name)
     api.plan(reply(status, headers={'Retry-After': '0'}, works=True))
@@ -40,10 +41,9 @@ def test_503_can_be_declared_not_sent(endpoint):
     assert (api.post().status, api.effects) == (201, 1)
 
 
-@pytest.mark.parametrize('name', ['plain', 'declared'])
 @pytest.mark.idempotency_keys
-def test_302_is_replayed_without_rules_or_when_declared(endpoint, name):
-    api = endpoint(name)
+def test_302_is_replayed_when_declared(endpoint):
+    api = endpoint('declared')
     api.plan(reply(302, works=True))
     assert (api.post().state, api.post().status, api.effects) == ('completed', 302, 1)
 

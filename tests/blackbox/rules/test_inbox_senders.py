@@ -174,6 +174,9 @@ def test_expired_event_is_acknowledged(start_gate, config_of_file, upstream, tmp
     gate.kill9()
     machine.clock_ms = 8 * 24 * 3600 * 1000
     gate.restart()
+    gate.stop()
+    machine.clock_ms += 3600 * 1000  # keys last for an hour after such a gap
+    gate.restart()
     late = deliver(gate, path, token, 1, 'github')
     assert (late.status, late.outcome, upstream.effects(path)) == (200, 'expired', 1)
 

@@ -83,8 +83,8 @@ def test_only_an_operator_frees_a_key_under_serve(start_gate, plain):
 def test_repeat_without_free_key_allows_nothing(start_gate, plain):
     gate = start_gate(config=config(plain.url, version=2, actions={'pay': {**PAY, **INVOICE}}))
     agent = {'Counterfoil-Key': gate.key('acme', 'bot')['key']}
-    for path in '/pay', '/notes':
-        gate.post(path, 'a', json={'invoice': 'A'}, headers=agent)
+    for path, key in ('/pay', 'a'), ('/notes', None):
+        gate.post(path, key, json={'invoice': 'A'}, headers=agent)
     recorded, paid = (each['id'] for each in gate.operator('/api/operations').json()['operations'])
     for operation, body, reason in [(paid, {}, '--free-key'), (paid, {'allows': 'different'}, 'no different write'),
                                     (recorded, {}, 'stops no other write')]:
