@@ -93,30 +93,22 @@ int ledger_read_owner(struct ledger *ledger, const struct store_command *command
 
 /* The operation that has the identity: 0 and *out_record; STORE_ABSENT: it is free. */
 static int find_owner(struct ledger *ledger, struct store_command *command,
-		      const struct hash *identity, int64_t newest_op,
-		      struct store_operation **out_record)
+		      const struct hash *identity, struct store_operation **out_record)
 {
 	int64_t op;
 	int r = ledger->rows->find_hash(ledger, KIND_IDENTITY, identity, &op);
 
-	if (r == 0 && op > newest_op)
-		return STORE_ABSENT;
 	return r == 0 ? ledger_read_owner(ledger, command, op, identity, out_record) : r;
 }
 
-/* Also under the hashes it had before `scope`, `ignore_case` or the caller's account changed. */
+/* Also under the hash it had before `scope` or `ignore_case` changed. */
 static int find_any_owner(struct ledger *ledger, struct store_command *command,
-			  const struct rule_facts *rules, const struct rule_facts *legacy,
-			  struct store_operation **out_record)
+			  const struct rule_facts *rules, struct store_operation **out_record)
 {
-	int r = find_owner(ledger, command, &rules->unique, INT64_MAX, out_record);
+	int r = find_owner(ledger, command, &rules->unique, out_record);
 
 	if (r == STORE_ABSENT && rules->has_plain_unique)
-		r = find_owner(ledger, command, &rules->plain_unique, INT64_MAX, out_record);
-	if (r == STORE_ABSENT && legacy)
-		r = find_owner(ledger, command,
-			       legacy->has_plain_unique ? &legacy->plain_unique : &legacy->unique,
-			       ledger->legacy_op, out_record);
+		r = find_owner(ledger, command, &rules->plain_unique, out_record);
 	return r;
 }
 
@@ -132,14 +124,14 @@ static int find_servers_owner(struct ledger *ledger, struct store_command *comma
 	if (old && !has_realm) {
 		const struct hash second = old_keys_second_hash(&claim->rules.unique);
 
-		r = find_owner(ledger, command, &second, INT64_MAX, out_record);
+		r = find_owner(ledger, command, &second, out_record);
 	}
 	if (r == STORE_ABSENT)
-		r = find_any_owner(ledger, command, &claim->rules, claim->legacy_rules, out_record);
+		r = find_any_owner(ledger, command, &claim->rules, out_record);
 	if (has_realm && r != STORE_ABSENT)
 		return r;
 	if (has_realm)
-		r = find_any_owner(ledger, command, old->rules, old->legacy_rules, out_record);
+		r = find_any_owner(ledger, command, old->rules, out_record);
 	if (r != 0)
 		return r;
 	r = old_keys_owner(ledger, command, *out_record);
