@@ -111,6 +111,9 @@ test('store jobs', executable('test_store_jobs', 'logic/test_jobs.c',
 test('store accounts', executable('test_store_accounts', 'logic/test_accounts.c',
   dependencies: store_dep), suite: 'store', timeout: 60)
 
+test('store old keys', executable('test_store_old_keys', 'logic/test_old_keys.c',
+  dependencies: store_dep), suite: 'store', timeout: 60)
+
 test('store inbox keys', executable('test_store_inbox_keys', 'logic/test_inbox_keys.c',
   dependencies: store_dep), suite: 'store', timeout: 60)
 

@@ -1,6 +1,9 @@
 /* Changed credentials, tenants, the legacy account, and claims that are evaluated twice. */
 #include "ruled.h"
 
+#include "core/rules/downstream_key.h"
+#include "core/rules/recovery_record.h"
+
 #include <sqlite3.h>
 #include <stdio.h>
 
@@ -47,6 +50,102 @@ static void unsent_operation_yields_to_the_new_credential(void **state)
 	ruled_done(world, tracked(world, "new", 1));
 	retry->claim.may_pick_up = true;
 	assert_int_equal(world_do(world, retry), STORE_CREDENTIAL_CHANGED);
+}
+
+/* The upstream deduplicates it by a derived key in a header. */
+static struct store_command *keyed(struct world *world, const char *account)
+{
+	struct store_command *claim = tracked(world, account, 1);
+
+	claim->operation.probe = recovery_record_write(
+		&(struct recovery_record){.key_source = RECOVERY_KEY_DERIVED}, &world->mem);
+	claim->claim.key_sharing =
+		(struct store_key_sharing){.for_ms = DAY_MS, .may_adopt = true, .is_header = true};
+	claim->claim.may_pick_up = true;
+	return claim;
+}
+
+static void assert_has_key_of(struct store_operation retry, const struct store_operation *first)
+{
+	char key[DOWNSTREAM_KEY_TEXT + 1], room[DOWNSTREAM_KEY_TEXT + 1];
+
+	downstream_key_write(&first->id, key);
+	assert_true(str_equal(downstream_key_of(&retry.id, retry.probe, room),
+			      str_of(key, DOWNSTREAM_KEY_TEXT)));
+	assert_int_equal(retry.sent_ms, first->sent_ms);
+}
+
+static void new_credential_is_sent_with_the_derived_key_of_the_old(void **state)
+{
+	struct world *world = world_of(state);
+	struct store_operation first = ruled_done(world, keyed(world, "old")), retry;
+	struct store_command *bound = keyed(world, "new");
+
+	world->now_ms += 1000;
+	bound->claim.key_sharing.may_adopt = false;
+	assert_int_equal(world_do(world, bound), STORE_CREDENTIAL_CHANGED);
+	retry = ruled_done(world, keyed(world, "new"));
+	assert_has_key_of(retry, &first);
+	ruled_settled(world, &retry, EVENT_NOT_SENT);
+	assert_has_key_of(ruled_done(world, keyed(world, "new")), &first);
+}
+
+static void claim_without_memory_for_the_shared_key_is_not_stored(void **state)
+{
+	static char question[64 * 1024];
+	struct world *world = world_of(state);
+	struct store_command *retry = keyed(world, "new");
+	struct arena small;
+
+	ruled_done(world, keyed(world, "old"));
+	memset(question, 'q', sizeof(question));
+	retry->operation.probe = recovery_record_write(
+		&(struct recovery_record){.question = str_of(question, sizeof(question)),
+					  .key_source = RECOVERY_KEY_DERIVED},
+		&world->mem);
+	arena_init(&small, sizeof(question) / 2);
+	retry->mem = &small;
+	assert_int_equal(world_do(world, retry), FAIL_MEMORY);
+	arena_fini(&small);
+	assert_int_equal(world_find_token(world, "new", "key")->result, STORE_ABSENT);
+}
+
+/* Release 0.3.0 recorded no key, but derived one in a header for each request that it stored. */
+static void unrecorded_key_is_shared_only_in_a_header(void **state)
+{
+	struct world *world = world_of(state);
+	struct store_command *old = tracked(world, "old", 1), *in_body = keyed(world, "new");
+	struct store_operation first;
+
+	old->claim.request = (struct store_request){.method = STR("POST"), .target = STR("/")};
+	first = ruled_done(world, old);
+	in_body->claim.key_sharing.is_header = false;
+	assert_int_equal(world_do(world, in_body), STORE_CREDENTIAL_CHANGED);
+	assert_has_key_of(ruled_done(world, keyed(world, "new")), &first);
+}
+
+static void write_without_a_key_shares_none(void **state)
+{
+	struct world *world = world_of(state);
+
+	ruled_done(world, tracked(world, "old", 1));
+	assert_int_equal(world_do(world, keyed(world, "new")), STORE_CREDENTIAL_CHANGED);
+}
+
+static void key_that_is_declared_later_does_not_enter_a_stored_write(void **state)
+{
+	struct world *world = world_of(state);
+	struct store_command *old = tracked(world, "ann", 1), *retry = keyed(world, "ann");
+	struct store_operation first;
+
+	old->claim.request = (struct store_request){
+		.method = STR("POST"), .target = STR("/"), .key_place = STR("none")};
+	retry->claim.request = old->claim.request;
+	retry->claim.request.key_place = STR("header X-Key");
+	first = ruled_done(world, old);
+	ruled_settled(world, &first, EVENT_NOT_SENT);
+	ruled_done(world, retry);
+	assert_str(retry->claim.request.key_place, "none");
 }
 
 static void other_tenant_gets_no_response(void **state)
@@ -168,6 +267,11 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(origins_survive_restart_and_purge),
 		WORLD_TEST(unsent_operation_yields_to_the_new_credential),
+		WORLD_TEST(new_credential_is_sent_with_the_derived_key_of_the_old),
+		WORLD_TEST(claim_without_memory_for_the_shared_key_is_not_stored),
+		WORLD_TEST(unrecorded_key_is_shared_only_in_a_header),
+		WORLD_TEST(write_without_a_key_shares_none),
+		WORLD_TEST(key_that_is_declared_later_does_not_enter_a_stored_write),
 		WORLD_TEST(other_tenant_gets_no_response),
 		cmocka_unit_test(legacy_account_covers_only_migrated_rows),
 		WORLD_TEST(claim_never_returns_the_former_holder),

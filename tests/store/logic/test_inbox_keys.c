@@ -42,6 +42,37 @@ static void reuse_has_the_answer(void **state)
 	assert_str(second->operation.answer.body, "{\"id\":7}");
 }
 
+static void headers_beyond_the_memory_limit_fail_the_claim(void **state)
+{
+	static char headers[64 * 1024];
+	struct world *world = world_of(state);
+	struct store_operation first = ruled_done(world, unique(ruled_claim(world, "t1"), 'i'));
+	struct store_command *settle = world_settle(world, &first, EVENT_SUCCEEDED);
+	struct store_command *second = unique(ruled_claim(world, "t2"), 'i');
+	struct arena small;
+
+	settle->move.answer.headers = str_of(headers, sizeof(headers));
+	assert_int_equal(world_do(world, settle), 0);
+	arena_init(&small, sizeof(headers) / 2);
+	second->mem = &small;
+	assert_int_equal(world_do(world, second), FAIL_MEMORY);
+	arena_fini(&small);
+	assert_free(world, "t2");
+}
+
+/* The first was stored before its rule had `scope` or `ignore_case`. */
+static void identity_holds_under_its_former_hash(void **state)
+{
+	struct world *world = world_of(state);
+	struct store_operation first = ruled_done(world, unique(ruled_claim(world, "t1"), 'I'));
+	struct store_command *second = unique(ruled_claim(world, "t2"), 'i');
+
+	second->claim.rules.has_plain_unique = true;
+	second->claim.rules.plain_unique = ruled_hash('u', 'I');
+	assert_int_equal(world_do(world, second), STORE_REUSED);
+	assert_same_id(&second->operation.id, &first.id);
+}
+
 /* Its own token is a duplicate, as ever. */
 static void own_token_is_no_reuse(void **state)
 {
@@ -100,6 +131,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		WORLD_TEST(identity_is_taken_across_tokens),
 		WORLD_TEST(reuse_has_the_answer),
+		WORLD_TEST(headers_beyond_the_memory_limit_fail_the_claim),
+		WORLD_TEST(identity_holds_under_its_former_hash),
 		WORLD_TEST(own_token_is_no_reuse),
 		WORLD_TEST(failure_frees_the_identity),
 		WORLD_TEST(identity_ends_with_its_time),

@@ -43,6 +43,35 @@ static void assert_rows_match_operations(const char *table)
 	assert_int_equal(number_of(sql), number_of("SELECT count(*) FROM operation"));
 }
 
+/* Version 1 marked the keys that were meant for the API. */
+static void refusal_of_a_reusable_key_leaves_no_tombstone(void **state)
+{
+	static const struct {
+		const char *key;
+		uint64_t flags;
+		int status, result;
+	} cases[] = {{"reusable", ORIGIN_REUSABLE_KEY, 422, 0},
+		     {"inconclusive", ORIGIN_REUSABLE_KEY, 507, STORE_EXPIRED},
+		     {"ordinary", 0, 422, STORE_EXPIRED}};
+
+	open_world();
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		struct store_command *claim = world_claim(&world, "acme", cases[i].key, 'a'),
+				     *settle;
+
+		claim->operation.origin.flags = cases[i].flags;
+		assert_int_equal(world_do(&world, claim), 0);
+		settle = world_settle(&world, &claim->operation, EVENT_REFUSED);
+		settle->move.answer.status = cases[i].status;
+		assert_int_equal(world_do(&world, settle), 0);
+		world.now_ms += DAY_MS;
+		assert_int_equal(world_do(&world, world_command(&world, STORE_PURGE)), 0);
+		assert_int_equal(world_do(&world, world_claim(&world, "acme", cases[i].key, 'a')),
+				 cases[i].result);
+	}
+	world_close(&world);
+}
+
 static void dependent_rows_are_deleted_with_their_operation(void **state)
 {
 	struct store_command *purge;
@@ -176,6 +205,7 @@ static void a_write_waits_for_two_purges_at_most(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		LOGGED_ROW(refusal_of_a_reusable_key_leaves_no_tombstone),
 		LOGGED_ROW(dependent_rows_are_deleted_with_their_operation),
 		LOGGED_ROW(janitor_keeps_pace_with_writes),
 		LOGGED_ROW(janitor_keeps_pace_with_large_responses),
