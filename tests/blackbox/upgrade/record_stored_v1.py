@@ -224,8 +224,7 @@ def dump_database(data: pathlib.Path) -> None:
     drop_databases()
 
 
-def record(home: pathlib.Path, name: str, archive: tarfile.TarFile) -> None:
-    recording = RECORDINGS[name]
+def record(home: pathlib.Path, name: str, recording: Recording, archive: tarfile.TarFile) -> None:
     with new_site(home, name.partition('-')[0], ReleasedSite) as site:
         site.begin(site.file(recording.settings), *recording.options)
         recording.steps(site)
@@ -239,13 +238,13 @@ def record(home: pathlib.Path, name: str, archive: tarfile.TarFile) -> None:
         archive.add(site.data / member, f'{name}/{member}', filter=without_owner)
 
 
-def main() -> None:
+def record_all(recordings: dict[str, Recording], file: pathlib.Path) -> None:
     assert ' 0.10.0' in command('--version').stdout
-    with tarfile.open(ARCHIVE, 'w:xz', preset=9) as archive:
-        for name in RECORDINGS:
+    with tarfile.open(file, 'w:xz', preset=9) as archive:
+        for name, recording in recordings.items():
             with tempfile.TemporaryDirectory() as home:
-                record(pathlib.Path(home), name, archive)
+                record(pathlib.Path(home), name, recording, archive)
 
 
 if __name__ == '__main__':
-    main()
+    record_all(RECORDINGS, ARCHIVE)

@@ -177,10 +177,10 @@ def unpack(archive: pathlib.Path, name: str, data: pathlib.Path) -> None:
 
 
 @contextlib.contextmanager
-def recorded(home: pathlib.Path, name: str, seconds_later: int = 5) -> Iterator[Site]:
+def recorded(home: pathlib.Path, name: str, seconds_later: int = 5, archive: pathlib.Path = ARCHIVE) -> Iterator[Site]:
     """A site with that recording. The first word of its name is its entrance."""
     with new_site(home, name.partition('-')[0]) as site:
-        unpack(ARCHIVE, name, site.data)
+        unpack(archive, name, site.data)
         seconds = int((site.data / 'recorded-at').read_text()) + seconds_later - round(time.time())
         if ON_POSTGRES:
             url = store_settings(site.data)['store']
