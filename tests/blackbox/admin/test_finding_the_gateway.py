@@ -115,3 +115,11 @@ def test_errors_quote_values_readably(gate, token, sent, shown):
     # Shows that letters stay letters, controls are escaped, and a long value is cut between characters.
     [error] = gate.post('/paint', token, json={'colour': sent}).json()['errors']
     assert f'{shown} was sent' in error['detail'] and '"grün", "青"' in error['detail']
+
+
+def test_gateway_that_commands_could_not_find_does_not_start(tmp_path, upstream):
+    (tmp_path / 'gate.json').mkdir()
+    ran = command('serve', '--upstream', upstream.url, '--listen', '127.0.0.1:0', '--admin', '127.0.0.1:0',
+                  '--data', tmp_path)
+    assert ran.returncode == 1 and f'cannot write {tmp_path}/gate.json' in ran.stderr
+    assert not (tmp_path / 'gate.json.new').exists()

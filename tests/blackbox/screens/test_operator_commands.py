@@ -50,6 +50,7 @@ def test_status_counts_what_its_command_lists(desk):
     assert [each['id'] for each in listed] == [lost.operation]
     for query in 'state=unknown&needs_operator=true', 'needs_operator=true':
         assert desk.gate.operator(f'/api/operations/count?{query}').json() == {'count': 1, 'finishing': 1}
+    assert desk.gate.operator('/api/operations?state=completed&needs_operator=true').status == 400
     document = json.loads(desk.pipe('status', '--json').stdout)
     assert document['unknown'] == 2 and 'unblocked' not in document
 

@@ -175,3 +175,15 @@ def test_erased_business_key_holds(site):
         site.begin(site.file(moved('invoice', 'store', 'part')))
     site.begin(site.file(moved('part', 'invoice')))
     assert [site.pay(), site.pay(part=2)] == [410, 'sent']
+
+
+@pytest.mark.parametrize('release', ['0.10.0'])
+@pytest.mark.parametrize('name', ['serve'])
+def test_business_key_that_is_erased_after_the_move_holds(site):
+    def file(*by):
+        return site.file(moved(*by, name='payments') | {'accounts': {'from': 'credential'}})
+
+    site.begin(file('invoice', 'store', 'part'))
+    site.op('erase', site.op('list')['operations'][0]['id'], '--why', 'asked')
+    site.begin(file('invoice', 'store', 'part'))
+    assert [site.pay(), site.pay(part=2)] == [410, 'sent']

@@ -146,6 +146,7 @@ def test_serve_upstream_replays_stored_keys(tmp_path):
         assert site.pay('another caller', key='k2', invoice='B') != 'replayed'
         assert [site.pay(key=''), site.pay(key='')] == ['sent', 'sent']
         assert 'without an idempotency key is now sent and recorded' in site.gate.wait_log('config-built-in')
+        assert site.gate.operator('/api/warnings').json()['edited_files'] == []
 
 
 def test_serve_upstream_does_not_resend_an_unknown_write(tmp_path):
