@@ -470,8 +470,6 @@ static void print_options(const struct command *command, FILE *out)
 			require(i < command->option_count);
 			print_option(&command->options[i], out);
 		}
-		if (at->text)
-			fprintf(out, "\n%s", at->text);
 	}
 }
 

@@ -72,7 +72,6 @@ struct command_group {
 struct command_section {
 	const char *title;
 	const char *options; /* their names, separated by spaces */
-	const char *text;    /* paragraphs below them, ending in a newline; NULL: none */
 };
 
 struct command {

@@ -469,10 +469,8 @@ static int run_tools(const struct command_call *call)
 }
 
 static const struct command_section sections[] = {
-	{"Options that mcp install writes",
-	 REWRITE_MARK " " REWRITE_PROJECT " " REWRITE_HOST_FILE " " REMOTE_HEADER_OPTION
-		      " " CONVERSION_MARK,
-	 NULL},
+	{"Options that mcp install writes", REWRITE_MARK
+	 " " REWRITE_PROJECT " " REWRITE_HOST_FILE " " REMOTE_HEADER_OPTION " " CONVERSION_MARK},
 	{0},
 };
 

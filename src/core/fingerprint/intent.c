@@ -26,7 +26,6 @@ struct reading {
 	struct arena mem;
 	struct hasher content, csrf;
 	struct intent *intent;
-	struct str omitted;
 	bool is_form_tree;
 };
 
@@ -107,8 +106,7 @@ static void digest_target(struct reading *reading, struct str target, struct has
 	while (query_pair_next(&query, &pair)) {
 		if (!is_csrf_parameter(pair.name)) {
 			add_unescaped(&hasher, split_value(&pair, &value));
-			if (!reading || !str_equal(value, reading->omitted))
-				add_unescaped(&hasher, value);
+			add_unescaped(&hasher, value);
 			hasher_add(&hasher, "&", 1);
 		} else if (reading) {
 			add_token(reading, pair.name, pair.value);
@@ -291,28 +289,10 @@ static int add_body(struct reading *reading, const struct intent_request *reques
 	return r;
 }
 
-static int add_body_except_omitted(struct reading *reading, struct intent_request request)
-{
-	struct buf rest;
-	int r;
-
-	if (!request.omitted.len)
-		return add_body(reading, &request);
-	buf_init(&rest, request.body.len + 1);
-	buf_append_str(&rest, str_of(request.body.at, str_index(request.body, request.omitted)));
-	buf_append_str(&rest, str_after(request.body, request.omitted));
-	request.body = buf_str(&rest);
-	r = rest.is_spoiled ? FAIL_MEMORY : add_body(reading, &request);
-	buf_fini(&rest);
-	return r;
-}
-
 int intent_of(const struct intent_request *request, struct intent *out_intent)
 {
 	struct intent intent = {0};
-	struct reading reading = {.intent = &intent,
-				  .omitted = request->omitted,
-				  .is_form_tree = request->is_form_tree};
+	struct reading reading = {.intent = &intent, .is_form_tree = request->is_form_tree};
 	struct hasher bytes;
 
 	hasher_init(&reading.csrf);
@@ -321,7 +301,7 @@ int intent_of(const struct intent_request *request, struct intent *out_intent)
 	bytes = reading.content;
 	hasher_add_part(&bytes, request->body);
 	digest_target(&reading, request->target, &intent.target);
-	if (add_body_except_omitted(&reading, *request) != 0)
+	if (add_body(&reading, request) != 0)
 		return FAIL_MEMORY;
 	hasher_end(&bytes, &intent.bytes);
 	hasher_end(&reading.content, &intent.content);

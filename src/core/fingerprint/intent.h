@@ -14,9 +14,8 @@ struct intent_request {
 	struct str target; /* path and query */
 	struct str content_type, content_encoding;
 	struct str body;
-	size_t max_body;    /* bytes, once decoded */
-	bool is_form_tree;  /* the JSON stands for a form, where a token may be user[_token] */
-	struct str omitted; /* a value of the body or query to leave out; or empty */
+	size_t max_body;   /* bytes, once decoded */
+	bool is_form_tree; /* the JSON stands for a form, where a token may be user[_token] */
 };
 
 /* Stored as it is, so it holds only bytes. */
