@@ -61,6 +61,29 @@ def test_nullable_types(tmp_path):
     assert_has_text(tmp_path, document({'/notes': write}), '/notes')
 
 
+def test_optional_body_schema(tmp_path):
+    assert_has_text(tmp_path, document({'/notes': operation({'anyOf': [TEXT, {'type': 'null'}]})}), '/notes')
+
+
+@pytest.mark.parametrize('media_type, schema, is_known', [
+    (FORM, TEXT, True), ('text/xml', record(other=STRING), True), (FORM, record(other=STRING), False),
+    ('application/x-amz-json-1.1', record(other=STRING), False), (FORM, {'type': ['array', 'object']}, False)])
+def test_fields_are_known_if_the_media_types_agree(tmp_path, media_type, schema, is_known):
+    write = operation(TEXT)
+    write['requestBody']['content'][media_type] = {'schema': schema}
+    imported = protect(tmp_path, document({'/notes': write}), 'POST /notes by third')
+    assert ('no field `third`' in imported.stderr) == is_known, imported.stderr
+
+
+def test_body_that_may_be_a_list_has_fields(tmp_path):
+    assert_has_text(tmp_path, document({'/notes': operation(TEXT | {'type': ['array', 'object']})}), '/notes')
+
+
+def test_malformed_parameter_is_reported(tmp_path):
+    content = document({'/a': {'parameters': [{'name': 'b', 'in': 'Body'}]}}, swagger='2.0')
+    assert 'ignoring the parameter `b`' in protect(tmp_path, content, 'POST /a by b').stderr
+
+
 def test_swagger_2(tmp_path):
     assert_has_text(tmp_path, document({
         '/issues': {'parameters': [{'name': 'body', 'in': 'body', 'schema': {'$ref': '#/definitions/Issue'}}]},

@@ -14,7 +14,8 @@ BODIES = {
     '/required': (TEXT, [(b'', JSON, 400), (b'<a/>', 'text/xml', 415), ([], JSON, 422), ({'Text': 1}, JSON, 201)]),
     '/query?text=b': (TEXT, [({'text': 'a'}, JSON, 201)]),
     '/time': ({'fields': {'at': {'type': 'timestamp'}}}, [
-        ({'at': '2026-03-02T09:15:00.000+0000'}, JSON, 201), ({'at': 'soon'}, JSON, 422)]),
+        ({'at': '2026-03-02T09:15:00.000+0000'}, JSON, 201), ({'at': 'soon'}, JSON, 422),
+        ({'at': '2026-03-02T09:15:00'}, JSON, 201)]),
     '/several': ({**TEXT, 'other_bodies': True}, [
         (b'text=a', FORM, 201), (b'<a/>', 'text/xml', 201), (*MULTIPART, 201), ({'text': 5}, JSON, 422),
         (b'text=a&text=b', FORM, 400), (b'text=a;b', FORM, 201), (b'_method=DELETE', FORM, 400)]),

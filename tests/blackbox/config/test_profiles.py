@@ -79,6 +79,16 @@ def test_config_check_accepts_a_profile_without_a_url(tmp_path):
     assert 'no url' in check(tmp_path, 'upstreams: {default: {timeout: 5s}}\n')['errors'][0]['what']
 
 
+def test_a_file_with_a_gateways_settings_is_not_taken_for_a_profile(tmp_path):
+    [error] = check_profile(tmp_path, 'listen: 127.0.0.1:1\n')['errors']
+    assert 'version' in error['what'] and 'profile' not in error['what']
+
+
+def test_a_misspelt_profile_in_a_file_names_the_fix(tmp_path):
+    error = check(tmp_path, 'upstreams: {default: {profile: strpie}}')['errors'][0]
+    assert 'unknown profile `strpie`' in error['what'] and 'did you mean stripe?' in error['mend']
+
+
 @pytest.mark.parametrize('arguments, message', [
     (['config', 'profiles', 'strpie'], 'did you mean stripe?'),
     (['config', 'profiles', 'nothing-like-it'], 'use one of adyen, '),

@@ -109,6 +109,13 @@ def test_a_target_that_rejects_everything(sandbox, tmp_path):
     assert (drilled.status, len(drilled.of('error'))) == (3, 3), drilled
 
 
+def test_a_rejected_retry_of_a_lost_response_does_not_pass(sandbox, tmp_path):
+    text = example(tmp_path, 'ticket-gate', [sandbox.port, 1, sandbox.port]).partition('# The drill starts')[0]
+    drilled = drill(tmp_path, text.replace('path: /v1/tickets', 'path: /v1/mistyped') + 'settle: 100ms\n',
+                    '--case', 'answer-dropped')
+    assert drilled.status != 0 and '404' in drilled.cases['answer-dropped']['seen'], drilled
+
+
 def test_a_missing_api_key_fails_no_case(start_gate, sandbox, tmp_path):
     starter = command('config', 'example', '--version', '2', '--starter').stdout
     gate = start_gate(None, starter.replace('http://127.0.0.1:9000', sandbox.url))

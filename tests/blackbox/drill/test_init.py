@@ -88,3 +88,13 @@ def test_suggested_search_takes_a_nested_field(user, upstream, body):
     before = upstream.effects()
     ran = run(user, script)
     assert ran.returncode == 0 and 'pay_1' in ran.stdout and upstream.effects() == before + 1
+
+
+def test_wrong_host_starts_nothing(user):
+    ran = user.init('--host', 'a/b')
+    assert ran.returncode == 2 and '`a/b` is not a host' in ran.stderr and user.api.runs == [[]]
+
+
+def test_host_that_was_not_given_is_named(user, upstream):
+    ran = user.init(*PROTECT, script=f'curl -fsS {upstream.url}/other')
+    assert f'Other hosts contacted, without protection: 127.0.0.1:{upstream.port}' in ran.stderr

@@ -64,6 +64,13 @@ def test_duplicate_fails_until_the_advice_is_followed(user, pay, case, after):
     assert (user.drill(case).results, user.api.counts()[-1]) == ([after], 2)
 
 
+@pytest.mark.every_case
+def test_advice_for_a_route_with_a_parameter(user):
+    user.configure()
+    ran = user.drill('error-after', script="post /v1/orders/12345/notes '{}'")
+    assert ran.results == ['twice'] and 'Move a parameter that the agent invents' in ran.cases[0]['advice']
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize('variable, result', [('RETRY=1', 'twice'), ('NO_RETRY=1', 'stuck')])
 def test_restarted_tool_call_needs_for(user, variable, result):

@@ -5,6 +5,7 @@ import subprocess
 import pytest
 import yaml
 
+from harness.changes import reload
 from harness.fleet import HOST
 from harness.gate import command
 from harness.waiting import eventually
@@ -68,6 +69,18 @@ def test_stored_ca_stays_in_use_although_it_would_be_refused_now(start, make):
     proxy.gate.write_config(proxy.settings)
     proxy.gate.start()
     assert proxy.ca() == certificate and proxy.agent().send() == 'obj_1'
+    wait_for_log(proxy.gate, 'second.test: permitted subtree')
+
+
+def test_host_from_a_reload_that_the_ca_may_not_sign_for_is_logged(start, make):
+    proxy = start()
+    certificate, key = make('own', USAGE, f'nameConstraints=permitted;DNS:{HOST}')
+    assert store(proxy.gate, certificate, key).returncode == 0
+    eventually(lambda: proxy.ca() == certificate)
+    proxy.settings['upstreams']['default']['hosts'].append('second.test')
+    assert reload(proxy.gate, proxy.settings) == ''
+    with pytest.raises(ssl.SSLCertVerificationError):
+        proxy.agent().connect('second.test')
     wait_for_log(proxy.gate, 'second.test: permitted subtree')
 
 

@@ -72,7 +72,7 @@ def test_the_model_gets_the_command_for_a_person_but_no_link_that_signs_in(host)
                                            ('search_mail', 'key-missing'), (' TYPED', 'key-missing')])
 def test_the_option_rejects_a_tool_without_an_approval(host, tool, problem):
     """Even if it has another action, is a read or is spelt in another way."""
-    patterns = [word for pattern in ('write', 'look', 'search_*', 'typed') for word in ('--approve', pattern)]
+    patterns = [word for pattern in ('write', 'look', 'search_*', 'tool:typed') for word in ('--approve', pattern)]
     result = host.wrap(*patterns, mcp_servers={'mail': {'read': ['search_*']}}).call(tool)
     assert outcome(result) == problem and 'when: always' in host.wrapper_log.read_text() and host.effects() == 0
 
@@ -131,3 +131,10 @@ def test_a_queued_write_runs_where_it_was_asked(host):
     host.release()
     wait_completed(host, operation(queued)['id'])
     assert touched(host) == ['a/x.touched']
+
+
+def test_a_drills_leftover_variable_does_not_replace_the_file(host):
+    assert outcome(host.wrap().call()) == 'created'
+    host.env['COUNTERFOIL_DRILL'] = str(host.data)
+    ran = host.run('mcp', '--wrap', '--', 'true')
+    assert ran.returncode == 2 and 'mcp needs --config' in ran.stderr

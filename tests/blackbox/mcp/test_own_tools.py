@@ -236,3 +236,16 @@ def test_escaped_credential_is_masked(client, upstream, path):
     upstream.always(path, answer(200, body=body.encode()))
     masked = request(client, path, 'GET')['structuredContent']['body']
     assert [each.rstrip('*') for each in masked] == ['[redacted]'] * len(slashes)
+
+
+def test_another_upstream_needs_another_directory(host, upstream, path):
+    """Otherwise a call to the second API would get the first one's stored result."""
+    options = (*host.configure(version=2, undeclared='keyed', mcp={'request': ['default']},
+                               upstreams={'default': {'url': upstream.url}},
+                               actions={'write': {'route': f'POST {path}', **PER_CONTENT}}), '--upstream')
+    assert outcome(request(host.attach(*options, upstream.url + '/staging'), path)) == 'created'
+    host.stop_gateway()
+    refused = host.run('mcp', *options, upstream.url + '/live')
+    assert refused.returncode == 2 and 'another --upstream' in refused.stderr
+    assert outcome(request(host.attach(*options, upstream.url + '/staging/'), path)) == 'possible-repeat'
+    assert [len(upstream.seen(prefix + path)) for prefix in ('/staging', '/live')] == [1, 0]

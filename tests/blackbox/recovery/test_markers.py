@@ -32,6 +32,7 @@ MARKERS = {
     'append': {'at': '/body', 'append': ' [{marker}]', 'max_length': 50},
     'create': {'at': '/a/body', 'append': '\n{marker}', 'create': True},
     'set': {'at': '/a/id'},
+    'short': {'at': '/id', 'set': 'counterfoil-{marker}', 'max_length': 40},
     'add': {'at': '/labels', 'add': 'x-{marker}', 'create': True, 'max_length': 3},
     'query': {'at': '/ref', 'in': 'query'},
     'slack': {'at': '/metadata/payload/id', 'nested': 'json', 'create': True, 'defaults': {'/metadata/type': 'write'}},
@@ -94,6 +95,11 @@ def test_only_the_marker_is_added(send, name, media, body, expected):
     assert re.fullmatch('[0-9a-f]{25}' if name == 'nonce' else '[a-z2-7]{32}', marker['value'])
     assert (response.status, seen.body.decode()) == (201, expected.replace('M', marker['value']))
     assert send(name, body, media)[0].outcome == 'replayed'
+
+
+def test_a_value_over_the_fields_limit_is_not_set(send):
+    response, seen, _ = send('short', '{}')
+    assert (response.status, seen.body) == (201, b'{}')
 
 
 def test_a_marker_in_the_query(send):

@@ -124,6 +124,39 @@ def test_ctrl_c_reaches_a_command_with_its_own_process_group(shell: Shell) -> No
     os.close(terminal.fd)
 
 
+def test_closing_the_terminal_reaches_the_command(shell: Shell) -> None:
+    """The kernel signals only the leader of the session, which is the run."""
+    ours, theirs = pty.openpty()
+    process = subprocess.Popen(['setsid', '--ctty', *shell.argv(HOST, (sys.executable, '-c', REPORTS_SIGNALS))],
+                               stdin=theirs, stdout=subprocess.PIPE, text=True, cwd=shell.home, env=shell.variables)
+    shell.processes.append(process)
+    os.close(theirs)
+    assert process.stdout.readline().startswith('ready')
+    os.close(ours)
+    assert process.stdout.readline() == 'got SIGHUP\n'
+    process.terminate()
+    assert process.wait(WAIT_SECONDS) == 9
+
+
+def test_too_many_hosts_start_nothing(shell: Shell) -> None:
+    upstreams = {f'u{n}': {'url': 'http://127.0.0.1:9', 'hosts': [f'h{n}-{m}.test' for m in range(16)]}
+                 for n in range(17)}
+    ran = shell.under(shell.declare(upstreams=upstreams), ('echo', 'started'))
+    assert (ran.returncode, ran.stdout) == (2, '') and 'at most 256 hosts' in ran.stderr, ran.stderr
+
+
+def test_a_key_beside_the_database_gets_a_warning(shell: Shell) -> None:
+    """It comes before the gateway starts, which the unusable directory prevents."""
+    key = shell.home / 'master.key'
+    key.touch(0o600)
+    key.write_bytes(os.urandom(32))
+    shell.variables['COUNTERFOIL_KEY'] = 'key'
+    options = shell.declare(store='postgresql://127.0.0.1:9/none', master_key={'file': str(key)},
+                            accounts={'from': 'key'})
+    ran = shell.under((*options, *HOST, '--data', key / 'data'), ('true',))
+    assert 'can approve its own writes' in ran.stderr, ran.stderr
+
+
 @pytest.mark.parametrize('options, complaint', [
     (('--host', '*.example.test'), 'is not a host'),
     (('--host', 'example.test:0'), 'is not a host'),

@@ -1,5 +1,6 @@
 """Which connections are intercepted, and what the listener and the certificates are like."""
 import base64
+import contextlib
 import hashlib
 import os
 import pathlib
@@ -11,6 +12,7 @@ import threading
 
 import pytest
 
+from harness.ports import reserve
 from harness.run import read_all, read_head
 from harness.upstream import Hold, answer, behaviour, echo, held
 
@@ -53,6 +55,27 @@ def test_tunnel_passes_any_bytes_and_half_closes(shell):
         sock.sendall(data)
         sock.shutdown(socket.SHUT_WR)
         assert read_all(sock) == data[::-1]
+
+
+def test_tunnel_waits_for_a_server_that_reads_late(shell):
+    with socket.create_server(('127.0.0.1', 0)) as server:
+        sock = shell.open('--host', 'localhost').tunnel(f'127.0.0.1:{server.getsockname()[1]}')
+        sock.settimeout(0.5)
+        sent = 0
+        with contextlib.suppress(TimeoutError):
+            while sent < 100_000_000:
+                sent += sock.send(bytes(65536))
+        sock.shutdown(socket.SHUT_WR)
+        with sock, server.accept()[0] as peer, peer.makefile('rb') as stream:
+            assert len(stream.read()) == sent < 100_000_000
+
+
+def test_plain_request_to_a_closed_port_gets_no_response(shell):
+    """The client would take one for the host's own."""
+    run, host = shell.open('--host', 'a.test'), f'127.0.0.1:{reserve()}'
+    head = f'GET http://{host}/ HTTP/1.1\r\nHost: {host}\r\nProxy-Authorization: {run.authorization}\r\n\r\n'
+    with run.send(head.encode()) as sock, contextlib.suppress(ConnectionResetError):
+        assert sock.recv(100) == b''
 
 
 def test_plain_http_is_routed_for_each_request(shell, plain):

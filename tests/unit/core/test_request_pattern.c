@@ -49,7 +49,10 @@ static void other_spellings_of_a_path_resemble_it(void **state)
 		{"POST /*search", "POST", "/issues;search", FIT_EXACT},
 		{"POST /search/*", "POST", "/search/../issues", FIT_RESEMBLES},
 		{"POST /search/*", "POST", "/search/%2e%2e%2Fissues", FIT_RESEMBLES},
+		{"POST /a/issues", "POST", "/a/issues.json", FIT_RESEMBLES},
+		{"tool:pay_*", "tool:", " Pay_bill", FIT_RESEMBLES},
 
+		{"tool:pay_*", "tool:", "refund", FIT_NONE},
 		{"POST /a", "PUT", "/a", FIT_NONE},
 		{"POST /a", "POST", "/a/b", FIT_NONE},
 		{"POST /a", "POST", "/b/a", FIT_NONE},
@@ -93,6 +96,16 @@ static void a_glob_that_could_never_match_is_refused(void **state)
 	}
 }
 
+static void a_pattern_is_added_after_the_others(void **state)
+{
+	char list[REQUEST_PATTERNS_SIZE] = "";
+
+	assert_null(pattern_list_add(list, STR("PUT /a")));
+	assert_null(pattern_list_add(list, STR("POST /b")));
+	assert_string_equal(pattern_glob(list), "/a");
+	assert_string_equal(pattern_glob(pattern_next(list)), "/b");
+}
+
 static void the_longest_list_keeps_its_last_byte(void **state)
 {
 	char glob[REQUEST_PATTERNS_SIZE] = "PUT /";
@@ -109,6 +122,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(other_spellings_of_a_path_resemble_it),
 		cmocka_unit_test(a_glob_that_could_never_match_is_refused),
+		cmocka_unit_test(a_pattern_is_added_after_the_others),
 		cmocka_unit_test(the_longest_list_keeps_its_last_byte),
 	};
 

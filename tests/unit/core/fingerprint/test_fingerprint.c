@@ -4,7 +4,9 @@
  */
 #include "base/err.h"
 #undef fail /* cmocka has one too */
+#include "core/fingerprint/earlier.h"
 #include "core/fingerprint/fingerprint.h"
+#include "core/fingerprint/intent.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -340,10 +342,42 @@ static void the_unscoped_fingerprint_is_that_of_its_account(void **state)
 	}
 }
 
+static void a_write_from_before_its_action_is_recognised(void **state)
+{
+	const struct action action = {.undeclared_as = STR("POST")};
+	struct fingerprint_request request = example();
+	const struct hash stored = hash_of(&request);
+
+	request.action = &action;
+	assert_true(fingerprint_matches_earlier(&request, &stored, 1 << 20));
+	request.body = STR("{\"a\": 2}");
+	assert_false(fingerprint_matches_earlier(&request, &stored, 1 << 20));
+}
+
+static void a_nested_csrf_token_is_data_except_in_a_form(void **state)
+{
+	for (int is_form = 0; is_form < 2; is_form++) {
+		struct intent_request request = {.method = STR("POST"),
+						 .target = STR("/users"),
+						 .content_type = STR("application/json"),
+						 .body = STR("{\"user\": {\"_token\": \"old\"}}"),
+						 .max_body = 1 << 20,
+						 .is_form_tree = is_form};
+		struct intent first, retry;
+
+		assert_int_equal(intent_of(&request, &first), 0);
+		request.body = STR("{\"user\": {\"_token\": \"new\"}}");
+		assert_int_equal(intent_of(&request, &retry), 0);
+		assert_int_equal(hash_equal(&first.content, &retry.content), is_form);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_unscoped_fingerprint_is_that_of_its_account),
+		cmocka_unit_test(a_write_from_before_its_action_is_recognised),
+		cmocka_unit_test(a_nested_csrf_token_is_data_except_in_a_form),
 		cmocka_unit_test(test_known_values),
 		cmocka_unit_test(test_every_part_counts),
 		cmocka_unit_test(test_parts_do_not_run_together),

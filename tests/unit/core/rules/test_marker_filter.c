@@ -122,6 +122,9 @@ static void markers_are_removed(void **state)
 		{"{\"event_type\":\"own\",\"event_payload\":{\"counterfoil_id\":\"" VALUE
 		 "\",\"k\":1}}",
 		 "{\"event_type\":\"own\",\"event_payload\":{\"k\":1}}"},
+		/* Version 1's marker for a task is twice as long. */
+		{"{\"event_payload\":{\"counterfoil_id\":\"" VALUE VALUE "\",\"k\":1}}",
+		 "{\"event_payload\":{\"k\":1}}"},
 		{"{\"properties\":{\"counterfoil\":{\"id\":\"" VALUE "\"}}}",
 		 "{\"properties\":{}}"},
 		{"[{\"key\":\"counterfoil\",\"self\":\"x\"},{\"key\":\"counterfoil\"},1,2]",
