@@ -139,36 +139,6 @@ static void warn_of_action(struct reading *reading, const struct action_draft *d
 			     action->name.at);
 }
 
-/* Webhook senders and MCP clients never get the mode that client_mode selects. */
-static bool may_surprise_with_202(const struct action_draft *draft)
-{
-	const struct action *action = &draft->action;
-
-	return (action->approval.is_declared || action->is_outbox || action->lock.is_queue) &&
-	       !action->inbox.is_declared && !draft->tool.len &&
-	       action->client_mode == CLIENT_MODE_AUTO && !draft_gives(draft, "client_mode");
-}
-
-/* Once, since one top-level setting answers it for all actions. */
-static void warn_of_client_mode(struct reading *reading)
-{
-	for (size_t i = 0; !node_at(reading->root, "client_mode") && i < reading->draft_count;
-	     i++) {
-		const struct action_draft *draft = &reading->drafts[i];
-
-		if (!may_surprise_with_202(draft))
-			continue;
-		reading_warn(
-			reading, draft->key->place,
-			"set client_mode: transparent if a client treats every 2xx as success, or "
-			"confirm with client_mode: auto or native",
-			"%s can return 202 before the write has executed and client_mode is not "
-			"set, so a client that is not recognised as an SDK may report a success",
-			draft->action.name.at);
-		return;
-	}
-}
-
 int collect_warnings(struct reading *reading)
 {
 	struct settings *settings = reading->settings;
@@ -177,7 +147,5 @@ int collect_warnings(struct reading *reading)
 		warn_of_upstream(reading, &settings->upstreams[i]);
 	for (size_t i = 0; i < reading->draft_count; i++)
 		warn_of_action(reading, &reading->drafts[i]);
-	if (!settings_has_proxy(settings)) /* whose clients get `auto` as transparent */
-		warn_of_client_mode(reading);
 	return reading->has_lost_warning ? fail(FAIL_MEMORY) : 0;
 }
