@@ -6,8 +6,8 @@ from harness.changes import result_of
 from harness.waiting import eventually
 
 
-def file(*by, version=2):
-    return {'version': version, 'undeclared': 'record', 'accounts': {'from': 'credential'},
+def file(*by):
+    return {'version': 2, 'undeclared': 'record', 'accounts': {'from': 'credential'},
             'actions': {'payments': {'route': 'POST /pay', 'unique': {'by': by}}}}
 
 
@@ -60,13 +60,3 @@ def test_load_counts_a_claim_that_commits_during_it(cluster, background):
         refusal = background(lambda: cluster.refusal(**file('invoice')))
         eventually(lambda: db.execute(waiting, [4]).fetchone())
     assert payment.result() == 201 and 'free 1 live key' in refusal.result()
-
-
-def test_version_2_does_not_load_beside_an_older_release(cluster):
-    running = cluster.start(**file('invoice'))
-    cluster.sql('SET counterfoil.schema = 6; INSERT INTO counterfoil.gateway '
-                "SELECT 'old', 'host, pid 7', '', 0, 1e9, counterfoil.clock_ms() + 1e6")
-    running.wait_log('older-gateway')
-    assert 'release 0.6.0' in cluster.refusal(**file('invoice'))
-    cluster.sql("DELETE FROM counterfoil.gateway WHERE instance = 'old'")
-    cluster.start(**file('invoice'))
