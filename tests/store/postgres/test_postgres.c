@@ -3,6 +3,8 @@
 
 #include "ruled.h"
 
+#include "store/logic/keys/old_keys.h"
+
 #include <stdio.h>
 #include <unistd.h>
 
@@ -358,17 +360,23 @@ static void a_database_that_lost_commits_is_refused(void **state)
 	assert_false(store_is_healthy(a->store));
 }
 
+/* Takes an advisory lock in a transaction of `db`, as another gateway's batch does. */
+static void hold_lock(int64_t number)
+{
+	pg_begin(&db);
+	sql("SET LOCAL idle_in_transaction_session_timeout = 0");
+	assert_int_equal(
+		pg_get(&db, "SELECT pg_advisory_xact_lock($1)", PG_VALUES(PG_NUM(number)), NULL),
+		0);
+}
+
 static void a_busy_command_does_not_delay_its_batch(void **state)
 {
 	struct store_operation held = ruled_done(a, ruled_claim(a, "held"));
 	struct store_command *settle = world_settle(a, &held, EVENT_SUCCEEDED);
 	struct store_command *other = ruled_claim(a, "other");
 
-	pg_begin(&db);
-	sql("SET LOCAL idle_in_transaction_session_timeout = 0");
-	assert_int_equal(pg_get(&db, "SELECT pg_advisory_xact_lock($1)",
-				PG_VALUES(PG_NUM(id_op(&held.id))), NULL),
-			 0);
+	hold_lock(id_op(&held.id));
 	world_hold(a);
 	world_submit(a, settle);
 	world_submit(a, other);
@@ -379,6 +387,88 @@ static void a_busy_command_does_not_delay_its_batch(void **state)
 	pg_rollback(&db);
 	world_wait(a, 1);
 	assert_int_equal(settle->result, 0);
+}
+
+/* `busy` needs that lock. Its batch commits without it, and it succeeds once the lock is free. */
+static void assert_waits_alone(struct store_command *busy, int64_t lock, const char *token)
+{
+	struct store_command *other = ruled_claim(a, token);
+
+	hold_lock(lock);
+	world_hold(a);
+	world_submit(a, other);
+	world_submit(a, busy);
+	world_release(a);
+	world_wait(a, 1);
+	assert_int_equal(other->result, 0);
+	assert_int_equal(world_do(b, ruled_claim(b, token)), STORE_EXISTS);
+	pg_rollback(&db);
+	world_wait(a, 1);
+	assert_int_equal(busy->result, 0);
+}
+
+static void a_claim_that_is_busy_after_writing_is_stored_once(void **state)
+{
+	struct store_command *claim = ruled_claim(a, "busy");
+	const union pg_key alias = {ruled_hash('s', 's')};
+
+	claim->claim.definitions.has_scoped_key = true;
+	claim->claim.definitions.scoped_key = ruled_hash('s', 's');
+	assert_waits_alone(claim, alias.number, "other");
+	assert_int_equal(count_of(b, STATE_RUNNING), 2);
+}
+
+static void an_approval_waits_for_its_operation(void **state)
+{
+	struct store_operation asked = ruled_done(a, ruled_asking(ruled_claim(a, "asked"), 1));
+
+	assert_waits_alone(ruled_answering(a, STORE_APPROVE, &asked, "ann"), id_op(&asked.id),
+			   "other");
+	assert_int_equal(state_of(b, &asked), STATE_QUEUED);
+}
+
+static void probe_results_of_one_action_take_turns(void **state)
+{
+	struct store_operation lost = ruled_done(a, ruled_claim(a, "lost"));
+	struct store_command *move = world_command(a, STORE_MOVE);
+
+	ruled_settled(a, &lost, EVENT_LOST_SIGHT);
+	move->operation.id = lost.id;
+	move->operation.reference = STR("ticket-7");
+	move->move.event = EVENT_FOUND_DONE;
+	move->move.any_epoch = move->move.checks_reference = true;
+	assert_waits_alone(move, ~pg_token_name(engine_of(a), lost.action, lost.account).number,
+			   "other");
+	assert_int_equal(state_of(b, &lost), STATE_COMPLETED);
+}
+
+/* A claim of a project whose action has the same name as another server's. */
+static int claim_in_project(const char *token)
+{
+	struct store_command *claim = ruled_unique(ruled_claim(b, token), 'u');
+	struct old_keys keys = {.rules = &claim->claim.rules,
+				.host = STR("a.test:443"),
+				.run_host = STR("a.test"),
+				.is_name_shared = true};
+
+	claim->claim.declared = NULL;
+	claim->claim.old_keys = &keys;
+	return world_do(b, claim);
+}
+
+static void the_run_of_an_old_key_names_its_server(void **state)
+{
+	struct store_command *old = ruled_unique(ruled_claim(a, "old"), 'u');
+	struct store_command *keep = world_command(a, STORE_KEEP);
+
+	old->claim.declared = NULL;
+	old->attempt.run = STR("run-1");
+	ruled_done(a, old);
+	assert_int_equal(claim_in_project("first"), STORE_SERVER_UNCLEAR);
+	keep->keep.document =
+		(struct store_document){DOCUMENT_RUN, STR("run-1"), STR("{\"server\":\"a.test\"}")};
+	assert_int_equal(world_do(a, keep), 0);
+	assert_int_equal(claim_in_project("second"), STORE_REUSED);
 }
 
 static void a_peer_stopped_mid_pipeline_loses_its_locks(void **state)
@@ -505,6 +595,18 @@ static void a_newer_schema_is_refused(void **state)
 	assert_non_null(strstr(a->why, "upgrade counterfoil"));
 }
 
+static void an_unreadable_schema_version_is_refused(void **state)
+{
+	for (int i = 0; i < GATEWAYS; i++)
+		world_close(&worlds[i]);
+	sql("SET LOCAL lock_timeout = 0;"
+	    " ALTER TABLE counterfoil.schema_version RENAME version TO renamed");
+	assert_int_equal(world_open(a, directory), FAIL_STORE);
+	assert_non_null(strstr(a->why, "does not exist"));
+	sql("ALTER TABLE counterfoil.schema_version RENAME renamed TO version");
+	assert_int_equal(world_open(a, directory), 0);
+}
+
 static void asynchronous_replicas_need_an_opt_in(void **state)
 {
 	sql("SELECT pg_create_physical_replication_slot('standby', true)");
@@ -548,12 +650,17 @@ int main(void)
 		SHARED(interrupted_commits_are_resolved),
 		SHARED(a_database_that_lost_commits_is_refused),
 		SHARED(a_busy_command_does_not_delay_its_batch),
+		SHARED(a_claim_that_is_busy_after_writing_is_stored_once),
+		SHARED(an_approval_waits_for_its_operation),
+		SHARED(probe_results_of_one_action_take_turns),
+		SHARED(the_run_of_an_old_key_names_its_server),
 		SHARED(a_peer_stopped_mid_pipeline_loses_its_locks),
 		SHARED(probes_and_notifications_are_leased),
 		SHARED(a_probe_that_never_began_is_handed_over),
 		SHARED(claims_and_settlements_take_two_round_trips),
 		SHARED(errors_never_contain_the_password),
 		SHARED(a_newer_schema_is_refused),
+		SHARED(an_unreadable_schema_version_is_refused),
 		SHARED(a_missing_row_or_column_does_not_read_as_zero),
 		SHARED(asynchronous_replicas_need_an_opt_in),
 	};
