@@ -45,6 +45,10 @@ test('store purge', executable('test_store_purge', 'logic/test_purge.c', 'logged
 test('store aliases', executable('test_store_aliases', 'logic/test_aliases.c', 'logged.c',
   dependencies: store_dep), suite: 'store', timeout: 60)
 
+test('store version 1 history', executable('test_store_version_1_history',
+  'logic/test_version_1_history.c', 'logged.c', dependencies: store_dep),
+  suite: 'store', timeout: 60)
+
 test('store published', executable('test_store_published', 'test_published.c',
   dependencies: store_dep), suite: 'store', timeout: 60)
 

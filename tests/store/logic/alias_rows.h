@@ -1,8 +1,10 @@
-/* Compares the alias table of a closed SQLite store with the expected rows. */
+/* Reads and writes the alias table of a closed SQLite store. */
 #ifndef TESTS_STORE_ALIAS_ROWS_H
 #define TESTS_STORE_ALIAS_ROWS_H
 
 #include "logged.h"
+
+#include "store/logic/keys/alias.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -35,6 +37,21 @@ static inline void assert_table(const struct row *rows, int count)
 	for (int i = 0; i < count; i++)
 		assert_stored(&rows[i]);
 	assert_int_equal(number_of("SELECT count(*) FROM alias"), count);
+}
+
+/* As version 1 marked two identical writes. */
+static inline void store_duplicate(struct duplicate_link link)
+{
+	const struct hash name = alias_duplicate(link.op, &link).name;
+	char hex[2 * HASH_SIZE + 1] = "", sql[400];
+
+	hex_write(name.bytes, HASH_SIZE, hex);
+	snprintf(sql, sizeof(sql),
+		 "INSERT INTO alias (hash, op, delivered_ms, scope, connection)"
+		 " VALUES (x'%s', %" PRId64 ", 1, %" PRId64 ", %" PRId64 ");"
+		 "INSERT INTO term (op, hash) VALUES (%" PRId64 ", %d)",
+		 hex, link.op, link.earlier, link.later, link.op, STORE_TERM_DUPLICATE);
+	execute(sql);
 }
 
 #endif

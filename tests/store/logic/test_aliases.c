@@ -5,8 +5,6 @@
 #include "alias_rows.h"
 #include "ruled.h"
 
-#include "store/logic/keys/alias.h"
-
 /* An operation with a rule has an odd key. */
 static void a_business_key_that_was_freed(void **state)
 {
@@ -23,21 +21,6 @@ static void a_business_key_that_was_freed(void **state)
 	permit->administration.event = "business_key_freed";
 	assert_int_equal(world_do(&world, permit), 0);
 	assert_table(rows, COUNT(rows));
-}
-
-/* As version 1 marked two identical writes. */
-static void store_duplicate(struct duplicate_link link)
-{
-	const struct hash name = alias_duplicate(link.op, &link).name;
-	char hex[2 * HASH_SIZE + 1] = "", sql[400];
-
-	hex_write(name.bytes, HASH_SIZE, hex);
-	snprintf(sql, sizeof(sql),
-		 "INSERT INTO alias (hash, op, delivered_ms, scope, connection)"
-		 " VALUES (x'%s', %" PRId64 ", 1, %" PRId64 ", %" PRId64 ");"
-		 "INSERT INTO term (op, hash) VALUES (%" PRId64 ", %d)",
-		 hex, link.op, link.earlier, link.later, link.op, STORE_TERM_DUPLICATE);
-	execute(sql);
 }
 
 /* A neighbour -1 has been purged. */

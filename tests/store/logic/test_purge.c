@@ -97,6 +97,30 @@ static void dependent_rows_are_deleted_with_their_operation(void **state)
 	assert_rows_match_operations("alias");
 }
 
+/* A retry hands its request over lazily, so the operation may be erased or purged first. */
+static void a_late_preview_is_dropped(void **state)
+{
+	struct store_command *erase;
+	struct operation_id purged, erased;
+
+	open_world();
+	purged = world_completed(&world, "acme", "purged").id;
+	world.now_ms += DAY_MS;
+	assert_int_equal(world_do(&world, world_command(&world, STORE_PURGE)), 0);
+	erased = world_completed(&world, "acme", "erased").id;
+	erase = world_command(&world, STORE_ERASE_OPERATION);
+	erase->operation.id = erased;
+	erase->attempt = (struct store_attempt){.at_ms = world.now_ms, .by = ACTOR_OPERATOR};
+	assert_int_equal(world_do(&world, erase), 0);
+
+	store_preview(world.store, &purged, STR("{}"));
+	store_preview(world.store, &erased, STR("{}"));
+	world_completed(&world, "acme", "next");
+	world_close(&world);
+	assert_int_equal(number_of("SELECT count(*) FROM operation"), 2);
+	assert_int_equal(number_of("SELECT count(*) FROM preview"), 0);
+}
+
 static void ignore_wake(struct store_inbox *inbox)
 {
 }
@@ -206,6 +230,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		LOGGED_ROW(refusal_of_a_reusable_key_leaves_no_tombstone),
+		LOGGED_ROW(a_late_preview_is_dropped),
 		LOGGED_ROW(dependent_rows_are_deleted_with_their_operation),
 		LOGGED_ROW(janitor_keeps_pace_with_writes),
 		LOGGED_ROW(janitor_keeps_pace_with_large_responses),
