@@ -153,27 +153,6 @@ static void write_ending(struct buf *out, struct mcp_call *call,
 	mcp_write_detail(out, "Reference", operation->reference);
 }
 
-/* A tool may report an error after its effect, or report one in an ordinary result. */
-static bool is_only_reported(const struct mcp_call *call, const struct request_result *result)
-{
-	return !call->own && !call->request->command.operation.decided_by.len &&
-	       result->status != TOOL_CALL_FOUND &&
-	       (result->state == STATE_COMPLETED || result->state == STATE_FAILED);
-}
-
-static void write_doubt(struct buf *out, const struct mcp_call *call,
-			const struct request_result *result)
-{
-	if (!is_only_reported(call, result) || result->status == MCP_STORED_REJECTION)
-		return;
-	if (result->state == STATE_FAILED)
-		buf_printf(out, " That call returned an error, but it may have taken effect. Check "
-				"that first.");
-	else
-		buf_printf(out, " Even if its result reports an error, that call may have taken "
-				"effect; check that first.");
-}
-
 static void describe_replay(struct buf *out, struct mcp_call *call,
 			    const struct request_result *result)
 {
@@ -195,12 +174,10 @@ static void describe_replay(struct buf *out, struct mcp_call *call,
 	} else {
 		buf_printf(out, "An identical call was already made at %s", when);
 	}
-	if (!is_only_reported(call, result))
-		buf_printf(out, " (state: %s)", operation_state_name(result->state));
+	buf_printf(out, " (state: %s)", operation_state_name(result->state));
 	buf_printf(out, "%s", consequence);
 	if (!is_finding(call, result))
 		buf_printf(out, " This is that call's result.");
-	write_doubt(out, call, result);
 }
 
 static void describe_end(struct buf *out, struct mcp_call *call,
