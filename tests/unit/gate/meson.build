@@ -4,6 +4,7 @@ foreach file : [
     'background/test_plan_undeclared.c',
     'background/test_steps.c',
     'caller/test_account.c',
+    'caller/test_caller_headers.c',
     'caller/test_name_cache.c',
     'caller/test_sender.c',
     'flow/test_face.c',

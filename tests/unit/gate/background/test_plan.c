@@ -99,6 +99,18 @@ static void no_question_no_asking(void **state)
 	assert_int_equal(plan_first(&world->facts), PLAN_NOTHING);
 }
 
+static void another_profile_gets_no_question(void **state)
+{
+	struct world *world = *state;
+	struct str question;
+
+	give_probe(world);
+	world->operation.probe = STR("/v1/things?key=k\n\n\nold");
+	world->action.profile_digest = STR("new");
+	assert_string_equal(plan_question(&world->policy, &world->operation, &question),
+			    "the profile was changed after the request was sent");
+}
+
 static void a_known_key_makes_one_effect(void **state)
 {
 	struct world *world = *state;
@@ -438,6 +450,7 @@ int main(void)
 		TEST(without_any_rule_it_is_a_persons),
 		TEST(a_question_comes_before_a_second_sending),
 		TEST(no_question_no_asking),
+		TEST(another_profile_gets_no_question),
 		TEST(a_known_key_makes_one_effect),
 		TEST(a_key_has_to_outlive_the_sending),
 		TEST(an_actions_own_timeout_counts),
