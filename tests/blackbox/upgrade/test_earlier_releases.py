@@ -130,3 +130,14 @@ def test_keys_and_rules_of_a_project_of_0_3_0_hold(shell):
         assert [live.post('/refund/live', f'k{amount}', amount=amount)[0] for amount in (41, 40, 1)] == [422, 201, 422]
         assert 'upgrade-hold' in live.post('/mail', 'new')[1]
         assert 'lock-held' in live.post('/deploy/held', 'new')[1]
+
+
+def test_budget_of_0_3_0_is_refused_at_an_unclear_server(shell):
+    """Staging may be production at a new address."""
+    with Projects(shell) as projects:
+        shell.data.mkdir(0o700, parents=True)
+        subprocess.run(['tar', '--no-same-owner', '-xpf', PROJECTS, '-C', shell.data], check=True)
+        (shell.data / 'attach').write_text(f'{projects.options("live", version=2)[1]}\0\0{shell.data}\0')
+        accept(shell.under(projects.options('staging', version=2), ['true']).stderr)
+        status, said = projects.open('staging', version=2).post('/refund/live', 'k1', amount=40)
+        assert status == 409 and 'old_keys: own' in said and not projects.apis['staging'].effects()

@@ -8,10 +8,11 @@ import shutil
 import pytest
 
 from harness.changes import accept, confirm_move
+from harness.mcp import outcome
 from harness.postgres import ON_POSTGRES
 
 from .scenario import ORIGIN
-from .stored_v1 import REMOTE, ROUTE, new_site, recorded, tool, unpack
+from .stored_v1 import FIRST, PATH, REMOTE, ROUTE, new_site, recorded, tool, unpack
 
 FIXTURE = pathlib.Path(__file__).with_name('keys-0.6.0.tar.xz')
 
@@ -187,3 +188,73 @@ def test_business_key_that_is_erased_after_the_move_holds(site):
     site.op('erase', site.op('list')['operations'][0]['id'], '--why', 'asked')
     site.begin(file('invoice', 'store', 'part'))
     assert [site.pay(), site.pay(part=2)] == [410, 'sent']
+
+
+@pytest.mark.parametrize('name', ['serve', 'serve-record'])
+def test_request_with_another_header_is_not_replayed(site):
+    site.begin(site.file(moved('part', 'invoice')))
+    site.headers['X-Zone'] = 'us'
+    assert site.pay() == 422 and 'x-zone' in site.said.lower()
+
+
+@pytest.mark.parametrize('name', ['serve', 'serve-record', 'run-record'])
+def test_request_needs_no_part_that_the_key_has_lost(site):
+    file = site.file(moved('invoice') | {'accounts': {'from': 'credential'}})
+    file['actions']['charges'] |= {'fields': {'invoice': {'type': 'string'}}, 'unknown_fields': 'keep'}
+    accept(site.refusal(file))
+    site.begin(file)
+    assert [site.send('POST', PATH, {}, b'{"invoice": "B"}') for _ in range(2)] == ['sent', 'replayed']
+
+
+@pytest.mark.parametrize('name', ['serve-record'])
+def test_key_without_a_tenant_header_is_no_key_of_a_tenant(site):
+    file = site.file(moved('part', 'invoice') | {'accounts': {'tenant_headers': ['X-Shop']}})
+    confirm_move(site.refusal(file))
+    site.begin(file)
+    assert site.pay() == 'replayed'
+    site.headers['X-Shop'] = 'two'
+    assert site.pay() == 'sent'
+
+
+@pytest.mark.parametrize('name', ['remote'])
+def test_key_of_a_tool_holds_under_a_new_tenant_header(site):
+    """Version 1 stored no headers of a tool call, so only an identical call is certainly a retry."""
+    file = tool('invoice', 'part') | REMOTE | {'version': 2, 'accounts': {'tenant_headers': ['X-Zone']}}
+    confirm_move(site.refusal(file))
+    site.begin(file)
+    site.client.headers['X-Zone'] = 'eu'
+    assert [site.pay(), site.pay(amount=490), site.pay(part=2)] == [403, 403, 'sent']
+
+
+@pytest.mark.parametrize('name', ['wrapped'])
+def test_key_of_a_tool_is_no_key_of_its_neighbour(site):
+    file = tool('invoice', 'part') | {'version': 2}
+    file['actions'] = {'other': {'tool': 'shop/typed', 'unique': {'by': ['invoice']}}} | file['actions']
+    site.begin(file, '--name', 'shop')
+    assert site.pay() == 'replayed'
+    assert outcome(site.client.call('typed', **FIRST)) == 'created'
+
+
+@pytest.mark.parametrize('name', ['run'])
+def test_business_key_holds_for_the_gateways_own_tool(site):
+    file = site.file(moved('part', 'invoice'))
+    file['actions']['charges']['fields'] = {'invoice': {'type': 'string'}, 'part': {'type': 'integer'}}
+    client = site.attach(*site.configure(**file))
+    assert client.call('charges', store='7', invoice='A', part=1)['isError'] and not site.upstream.effects()
+    assert outcome(client.call('charges', store='7', invoice='B', part=1)) == 'created'
+
+
+@pytest.mark.parametrize('name, release', [('serve-erased', '0.10.0')])
+def test_erased_business_key_holds_with_its_fields(site):
+    file = with_rules(unique={'by': ['invoice', 'store', 'part']}, unknown_fields='keep',
+                      fields={'invoice': {'type': 'string'}, 'part': {'type': 'integer'}})
+    site.begin(site.file(file))
+    assert [site.pay(), site.pay(part=2)] == [410, 'sent']
+
+
+@pytest.mark.parametrize('name', ['proxy'])
+def test_accounts_of_api_keys_are_not_lost_silently(site):
+    site.entrance = 'serve'
+    accounts = {'accounts': {'from': 'header', 'header': {'account': 'X-Account', 'trusted': ['127.0.0.1']}}}
+    said = site.refusal(site.file(moved('part', 'invoice') | accounts))
+    assert 'free 1 live key' in said and 'its accounts (accounts.from' in said
