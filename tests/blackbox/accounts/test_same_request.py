@@ -417,3 +417,13 @@ def test_digests_outlive_a_restart_and_a_new_data_key(start_gate, upstream, path
     assert gate.post(path, token, headers={'X-Access-Code': 'alice-4711'}).outcome == 'replayed'
     assert_refused(gate.post(path, token, headers={'X-Access-Code': 'bob'}), 'X-Access-Code')
     assert not any(b'alice-4711' in file.read_bytes() for file in gate.data.glob('counterfoil.db*'))
+
+
+def test_a_selected_header_tells_requests_with_a_csrf_token_apart(start_gate, upstream, path):
+    """A new session may have renewed the token, but not the region."""
+    gate = start_gate(config=ruled(upstream.url, {
+        'pay': {'route': 'POST /v1/{thing}/pay', 'headers': ['X-CSRF-Token', 'X-Region']}}))
+    key, path = str(uuid.uuid4()), path + '/pay'
+    slugs = [gate.post(path, key, headers={'Cookie': f'csrftoken={n}', 'X-CSRF-Token': str(n), 'X-Region': region}).slug
+             for n, region in enumerate(['eu', 'eu', 'us'])]
+    assert slugs == [None, 'credential-changed', None] and upstream.effects(path) == 2

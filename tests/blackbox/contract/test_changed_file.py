@@ -301,3 +301,27 @@ def test_wrapped_server_keeps_its_keys_and_its_name(shell):
     assert [outcome(client.call(**FIRST | {'part': part})) for part in (1, 2)] == ['replayed', 'created']
     refused = shell.run('mcp', *options('store', BY_PART), '--wrap', '--', 'true')
     assert refused.returncode == 2 and 'free 2 live keys' in refused.stderr
+
+
+def test_form_is_read_with_the_types_of_an_earlier_key(start_gate, upstream):
+    def post(due):
+        return result_of(upstream, lambda: gate.post(
+            '/v1/shops/1/pay', body=f'invoice=A&due={due}'.encode(),
+            headers={'Content-Type': 'application/x-www-form-urlencoded'}).status)
+
+    gate = start_gate(config=file(upstream, **TIMESTAMP))
+    assert post('2030-01-01T01:00:00%2B01:00') == 'sent'
+    assert not reload(gate, file(upstream, **TIMESTAMP | {'unique': {'by': ['due', 'invoice']}}))
+    assert post('2030-01-01T00:00:00Z') == 'replayed'
+
+
+def test_new_action_of_another_project_leaves_a_run_alone(tmp_path, upstream, path):
+    shell = Shell(tmp_path)
+    try:
+        first, _ = (shell.open(*shell.declare(name, **file(upstream, name, route=f'POST {path}/{name}')))
+                    for name in ('payments', 'refunds'))
+        for _ in range(2):
+            assert first.curl('--json', json.dumps(FIRST), f'{upstream.url}{path}/payments')[0] == 201
+        assert upstream.effects(f'{path}/payments') == 1
+    finally:
+        shell.stop()

@@ -293,3 +293,13 @@ def test_run_fails_if_its_wrappers_write_is_not_finished(shell, api, is_elsewher
     assert client.process.wait(WAIT_SECONDS) == 1 and len(api.seen('/pay')) == 2
     assert 'the run fails: 1 write' in shell.wrapper_log.read_text()
     shell.run('stop', '--data', shell.home / 'other')
+
+
+def test_finding_that_is_no_object_is_replayed_as_text(shell):
+    found = {'at': '/structuredContent/items/0', 'body': ['{result/id}']}
+    probe = {'call': 'look', 'with': {'find': '{ref}'}, 'found': found, 'settle': '0s'}
+    client = wrap(shell, configure(shell, {**BY_REF, 'fields': FIELDS, 'probe': probe}))
+    client.request('tools/list')
+    *_, result = (client.call(ref='a', reply={'result': ERROR}) for _ in range(2))
+    assert not result.get('isError') and 'structuredContent' not in result, text(result)
+    assert 'sent-1' in text(result) and writes(shell) == 1

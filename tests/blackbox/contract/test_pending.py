@@ -7,6 +7,7 @@ import time
 import pytest
 
 from harness.changes import reload
+from harness.client import Connection
 from harness.gate import command
 from harness.postgres import write_key
 from harness.rules import MEDIA, money, op, op_json, said
@@ -372,3 +373,43 @@ def test_job_that_is_resent_into_a_401_is_listed(start_gate, api):
     api.always('/deploy', answer(401, works=False))
     paste(op(gate, 'show', id).stdout, '--did-not')
     eventually(lambda: f'op send {id}' in op(gate, 'list', '--needs-operator').stderr)
+
+
+def test_probing_ends_when_a_reload_removes_the_upstream(start_gate, api, upstream):
+    fields = {'fields': {'release': {'type': 'string', 'required': True}}, 'unknown_fields': 'keep'}
+    gate = start_gate(config=file(api, unique=None, **fields, **PROBE))
+    api.plan('/deploy', drop())
+    api.always('/found', answer(503, works=False))
+    id = deploy(gate).operation
+    api.wait_seen('/found')
+    assert not reload(gate, file(upstream, 'shop', unique=None, **fields, **PROBE))
+    gate.wait_log('its upstream is no longer declared')
+    assert command('op', 'resolve', id, '--probe', '--yes', '--data', gate.data).returncode == 1
+    assert shown(gate, id)['state'] == 'unknown' and not upstream.seen('/found')
+
+
+def test_status_query_ends_when_its_client_disconnects(start_gate, api):
+    """Otherwise its wait would delay the shutdown."""
+    gate = start_gate(config=file(api, **APPROVAL) | {'tokens': {'max_wait': '60s'}})
+    target = f'/.counterfoil/operations/{deploy(gate, headers={"Prefer": "respond-async, wait=0"}).operation}'
+    with Connection(gate.port) as connection:
+        connection.send_request('GET', target + '?wait=60')
+        assert not connection.has_bytes_within(0.2)
+        connection.abort()
+    assert gate.get(target).json()['state'] == 'awaiting_approval' and not api.seen()
+
+
+def test_second_server_of_an_action_has_its_own_budgets(shell, api, upstream):
+    opens = {'fields': money(), 'opens_budget': {'id': 'response/id', 'amount': 'amount'}}
+    refund = {'route': 'POST /refund/{id}', 'fields': money(), 'budget': {'of': 'id', 'amount': 'amount'}}
+
+    def post(server, path):
+        settings = file(server, unique=None, **opens)
+        settings['actions']['refund'] = refund
+        run = shell.open(*shell.declare(f'at-{server.port}', **settings))
+        return run.curl('-H', f'Idempotency-Key: {server.port}{path}', '--json', '{"amount": 5, "currency": "EUR"}',
+                        server.url + path)
+
+    api.plan('/deploy', said(DEPLOYED, 201))
+    assert post(api, '/deploy')[0] == 201
+    assert 'budget-unknown' in post(upstream, '/refund/d1')[1] and post(api, '/refund/d1')[0] == 201

@@ -267,3 +267,31 @@ def test_serve_shows_idle_rules_only_to_operators_of_all_accounts(site: Site) ->
     assert 'shared_results' in limited and not {'unmatched_actions', 'edited_files'} & limited.keys()
     site.gate.signal_reload()
     eventually(lambda: not site.gate.operator('/api/warnings').json()['edited_files'])
+
+
+def test_cancellation_of_another_request_leaves_a_write_alone(start, remote):
+    client, hold = start(), remote.hold()
+    pending = client.begin()
+    hold.wait_entered()
+    assert client.send(message(method='notifications/cancelled', params={'requestId': 'other'})).status == 202
+    hold.release()
+    assert text(pending.result()) == 'result 1'
+
+
+def test_result_of_an_extension_leaves_the_outcome_unknown(start, remote):
+    client, created = start(revision=MODERN), {'resultType': 'task', 'taskId': 't1', 'status': 'working'}
+    remote.on('tools/call', returns(result=created))
+    assert [verdict(client.call()) for _ in range(2)] == ['outcome-unknown'] * 2 and remote.calls() == 1
+
+
+def test_batch_with_a_key_passes_where_undeclared_writes_do(start, remote):
+    client = start(settings={'undeclared': 'pass', 'actions': {}, 'mcp_servers': {}})
+    [response] = client.send([client.call_message()], {'Idempotency-Key': 'k1'}).messages()
+    assert text(response[0]['result']) == 'result 1' and remote.calls() == 1
+
+
+def test_further_round_of_a_call_is_no_second_write(start, remote):
+    client = start(revision=MODERN)
+    remote.on('tools/call', returns(result={'resultType': 'input_required', 'requestState': 's'}))
+    assert text(client.call(requestState=client.call()['requestState'])) == 'result 1'
+    assert verdict(client.call()) == 'replayed' and remote.calls() == 2

@@ -198,3 +198,9 @@ def test_invalid_options(user, arguments, message):
     (user.home / 'hostless.yaml').write_text('version: 2\nmcp: {wait: 1s}\n')
     ran = user.run('drill', *arguments.split())
     assert ran.returncode == 2 and message in ran.stderr
+
+
+def test_request_for_an_upgrade_passes(user):
+    user.configure()
+    upgrade = 'curl -fsS "$API/events" -H "Connection: Upgrade" -H "Upgrade: websocket"\n'
+    assert user.drill('no-fault', script=upgrade + PAYS_TWO).results == ['once']

@@ -138,3 +138,12 @@ def test_a_drills_leftover_variable_does_not_replace_the_file(host):
     host.env['COUNTERFOIL_DRILL'] = str(host.data)
     ran = host.run('mcp', '--wrap', '--', 'true')
     assert ran.returncode == 2 and 'mcp needs --config' in ran.stderr
+
+
+def test_the_option_protects_a_tool_without_an_action(host):
+    client = host.wrap('--approve', 'typed')
+    id = operation(client.call('typed', meta=NO_WAIT | {'io.counterfoil/token': 'k1'}))['id']
+    assert host.effects() == 0
+    approve(host, id)
+    wait_completed(host, id)
+    assert host.effects() == 1

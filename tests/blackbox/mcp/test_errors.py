@@ -82,3 +82,10 @@ def test_a_write_behind_a_stalled_server_is_withdrawn_at_its_timeout(host, clock
 def test_the_reason_for_an_unknown_outcome_is_given_once(client):
     for _ in range(2):
         assert text(client.call(reply={'result': 7})).count('does not say whether the tool ran') == 1
+
+
+def test_an_error_under_an_idempotency_key_is_not_sent_again(host):
+    client = host.wrap(action={'errors': 'final'})
+    error = {'result': {'isError': True, 'content': [{'type': 'text', 'text': 'No'}]}}
+    results = [client.call(meta={'io.counterfoil/token': 'k1'}, reply=error) for _ in range(2)]
+    assert [operation(each)['state'] for each in results] == ['failed'] * 2 and host.effects() == 1

@@ -200,3 +200,11 @@ def test_own_tool_points_to_a_running_job(host: Host, upstream: Upstream, path: 
     client = own_tools(host, upstream, path, job={'state': '/state', 'completed': ['done'], 'failed': ['failed']})
     started = client.call('post', ref='a', meta={'io.counterfoil/wait': 1})['structuredContent']
     assert started['status'] == 202 and 'counterfoil_status' in started[NOTICE]
+
+
+def test_empty_structure_of_an_unlisted_tool_gets_the_note(host: Host) -> None:
+    client = host.wrap('--installed', action={**BY_REF, 'tool': 'mail/unlisted'})
+    client.request('tools/list', cursor='1')
+    reply = {'result': {'content': [], 'structuredContent': {}}}
+    _, replay = (client.call('unlisted', ref='a', reply=reply, text=day) for day in ('Monday', 'Tuesday'))
+    assert 'discarded' in note(replay) and replay['structuredContent'].keys() == {NOTICE} and host.effects() == 1

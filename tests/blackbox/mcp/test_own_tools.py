@@ -249,3 +249,10 @@ def test_another_upstream_needs_another_directory(host, upstream, path):
     assert refused.returncode == 2 and 'another --upstream' in refused.stderr
     assert outcome(request(host.attach(*options, upstream.url + '/staging/'), path)) == 'possible-repeat'
     assert [len(upstream.seen(prefix + path)) for prefix in ('/staging', '/live')] == [1, 0]
+
+
+def test_failed_read_is_safe_to_retry(client, upstream, path):
+    upstream.always(path, drop())
+    failed = request(client, path, 'GET')
+    assert failed['isError'] and 'the read failed, and is safe to retry' in failed['content'][0]['text']
+    assert len(failed['content']) == 2 and status(client) == {'operations': []}

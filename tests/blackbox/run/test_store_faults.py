@@ -62,3 +62,17 @@ def test_full_disk(shell, plain, tmp_path):
     finally:
         shell.stop()
         disk.release()
+
+
+def test_tool_call_that_could_not_be_recorded_is_reported(shell):
+    file = shell.declare(undeclared='record', mcp_servers={'mail': {}})
+    client = shell.connect(*file, '--name', 'mail', parent=[shell.binary, 'run', *file, '--'])
+    client.call(n=1)
+    moved = shell.data.rename(shell.home / 'moved')
+    try:
+        assert not client.call(n=2).get('isError') and shell.effects() == 2
+    finally:
+        shutil.rmtree(shell.data, ignore_errors=True)
+        moved.rename(shell.data)
+    client.close()
+    assert 'mail/write: was sent, but the store could not record it' in shell.wrapper_log.read_text()
