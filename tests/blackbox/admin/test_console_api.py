@@ -210,6 +210,8 @@ def test_audit_log_is_shown(gate, path, token):
     assert [e['seq'] for e in found] == sorted((e['seq'] for e in found), reverse=True)
     assert {e['operation'] for e in found} == {id} and all(e['readable'] for e in found)
     assert entries(f'token={token}&event=nothing') == []
+    assert entries(f'operation={id}&from=2000-01-01T00:00:00Z') == found
+    assert entries(f'operation={id}&from=2200-01-01T00:00:00Z') == []
     first = gate.operator(f'/api/audit?operation={id}&limit=1').json()
     rest = gate.operator(f'/api/audit?operation={id}&cursor={first["next"]}').json()
     assert [e['seq'] for e in first['entries'] + rest['entries']] == [e['seq'] for e in found]

@@ -4,6 +4,7 @@ test_starting_files.py tests the rules of --protect, and serves the result.
 """
 import json
 import os
+import pathlib
 
 import pytest
 import yaml
@@ -166,3 +167,16 @@ def test_large_document(tmp_path):
     content = document({f'/notes{i}': post for i in range(1100)}, info={'description': 'x' * 13_000_000},
                        components={'schemas': {'Part': {**STRING, 'description': 'A long description. ' * 10}}})
     assert len(routes(protect(tmp_path, content, 'POST /* by text'))) == 1100
+
+
+@pytest.mark.slow
+def test_too_large_a_file_fails_with_the_fix(tmp_path: pathlib.Path) -> None:
+    names = [letter * 120 for letter in 'abcdefgh']
+    post = operation({'$ref': '#/components/schemas/Long'}) | {'summary': 's' * 200}
+    paths = [f'/p{i}/' + 'x' * 2000 for i in range(2700)]
+    content = document(dict.fromkeys(paths, post),
+                       components={'schemas': {'Long': record(**dict.fromkeys(names, STRING))}})
+    rule = 'POST /* by ' + ','.join(names)
+    imported = protect(tmp_path, content, rule)
+    assert (imported.returncode, imported.stdout) == (2, '') and '--tag or --path' in imported.stderr
+    assert routes(protect(tmp_path, content, rule, options=('--path', '/p7'))) == [paths[7]]

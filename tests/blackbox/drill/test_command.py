@@ -170,6 +170,15 @@ def test_unstable_command_is_not_judged(user, script, cause):
     assert ran.returncode == 3 and cause in ran.stdout and '--reset' in ran.stdout
 
 
+def test_command_that_rejects_the_certificate_is_not_judged(user, certs):
+    """It trusts another CA, so the gateway cannot see all of its writes."""
+    user.configure(KEYED)
+    rejects = f'curl -s --cacert {certs.ca} https://{user.api.host}/v1/notes || true\n'
+    ran = user.drill('restart', script=rejects + PAYS_TWO)
+    assert ran.returncode == 3 and 'a connection bypassed the gateway' in ran.stdout
+    assert f'{user.api.host}: the client ' in ran.stdout
+
+
 @pytest.mark.slow
 def test_reports_have_the_advice_and_keep_markup_as_text(user):
     """A path and the command's output come from outside."""

@@ -2,7 +2,6 @@
 import collections
 import contextlib
 import random
-import signal
 import threading
 import time
 
@@ -371,6 +370,26 @@ def test_no_memory(start, machine, upstream, path, token):
     gate = start()
     for nth in range(1, 220, 9):
         without_memory(gate, machine, upstream, f'{path}-{nth}', f'{token}-{nth}', nth)
+
+
+@needs_machine
+def test_no_memory_for_a_business_key(start, machine, upstream, path):
+    """The body has so many fields that their digests need new memory."""
+    gate = start(actions={'pay': {'route': f'POST {path}', 'unique': {'by': ['invoice']}}})
+    refused = 0
+    for nth in range(1, 41):
+        body = {'invoice': f'INV-{nth}', **{f'field{i}': i for i in range(1000)}}
+        before = upstream.effects(path)
+        machine.fail_allocation(nth)
+        [first] = all_at_once([lambda: gate.post(path, json=body, timeout=3)])
+        machine.disarm()
+        if first is None or not gate.is_running:
+            gate.kill9()
+            gate.start()
+        elif first.slug == 'overloaded':
+            refused += 1
+            assert (gate.post(path, json=body).status, upstream.effects(path)) == (201, before + 1), nth
+    assert refused
 
 
 @needs_machine

@@ -256,3 +256,12 @@ def test_failed_read_is_safe_to_retry(client, upstream, path):
     failed = request(client, path, 'GET')
     assert failed['isError'] and 'the read failed, and is safe to retry' in failed['content'][0]['text']
     assert len(failed['content']) == 2 and status(client) == {'operations': []}
+
+
+def test_a_session_without_the_option_leaves_the_upstream_remembered(host, upstream):
+    options = host.configure(version=2, undeclared='deny', upstreams={'default': {'url': upstream.url}})
+    host.attach(*options, '--upstream', upstream.url + '/staging')
+    assert 'tools' in host.attach(*options).request('tools/list')
+    host.stop_gateway()
+    refused = host.run('mcp', *options, '--upstream', upstream.url + '/live')
+    assert refused.returncode == 2 and 'another --upstream' in refused.stderr

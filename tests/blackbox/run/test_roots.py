@@ -44,6 +44,14 @@ def test_missing_roots_are_reported(shell, hidden, api):
     assert not api.seen()
 
 
+def test_curl_keeps_the_roots_of_each_certificate_directory(shell):
+    """It ignores SSL_CERT_DIR once the run has set CURL_CA_BUNDLE."""
+    first, second = Certificates(shell.home / 'first'), Certificates(shell.home / 'second')
+    run = shell.open('--host', 'localhost', env={'SSL_CERT_DIR': f'{first.directory}:{second.directory}'})
+    bundle = pathlib.Path(run.env['CURL_CA_BUNDLE']).read_text()
+    assert first.ca.read_text() in bundle and second.ca.read_text() in bundle and 'PRIVATE KEY' not in bundle
+
+
 def test_ca_files_keep_the_existing_roots(shell, certs):
     """Each variable keeps its own roots, the others get the system's, and no private key is copied."""
     second = Certificates(shell.home / 'second')

@@ -104,6 +104,15 @@ def test_server_does_not_start_if_the_host_drops_a_variable_of_the_file(shell, p
     assert client.process.wait(WAIT_SECONDS) == 2 and 'API_URL is not set' in shell.wrapper_log.read_text()
 
 
+def test_server_does_not_start_if_the_host_drops_the_api_key(shell, start_gate, plain):
+    """Its tool calls would run under another account."""
+    gate = start_gate(config=config(plain, accounts={'from': 'key'}, **SETTINGS))
+    key = gate.key('acme', 'bot')['key']
+    client = start(shell, 'filtered', '--data', gate.data, '--host', '127.0.0.1', COUNTERFOIL_KEY=key)
+    assert client.process.wait(WAIT_SECONDS) == 2
+    assert 'the host did not pass on COUNTERFOIL_KEY' in shell.wrapper_log.read_text()
+
+
 @pytest.mark.slow
 def test_filtered_entry_keeps_its_own_roots(shell, api, certs):
     """curl would reject the run's certificate, so it stays direct. The hook needs no variable."""

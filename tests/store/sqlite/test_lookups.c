@@ -322,6 +322,17 @@ static int tear_down(void **state)
 	return 0;
 }
 
+static void a_failed_read_of_due_work_is_an_error(void **state)
+{
+	struct store_command take = {.kind = STORE_TAKE};
+
+	execute("ALTER TABLE operation RENAME TO hidden");
+	assert_true(ledger_has_errand(&ledger->base, &take) < 0);
+	assert_int_equal(take.take.errand_count, 0);
+	execute("ALTER TABLE hidden RENAME TO operation");
+	assert_int_equal(ledger_has_errand(&ledger->base, &take), 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -333,6 +344,7 @@ int main(void)
 		TEST(retries_of_one_write_leave_few_hints),
 		TEST(erasures_and_purges_leave_no_hints),
 		TEST(damaged_hints_prevent_start_up),
+		TEST(a_failed_read_of_due_work_is_an_error),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

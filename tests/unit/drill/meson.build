@@ -7,6 +7,7 @@ foreach file : [
     'rehearsal/test_derived.c',
     'rehearsal/test_protection.c',
     'rehearsal/test_sample.c',
+    'rehearsal/test_standin.c',
     'report/test_report.c',
     'scenario/test_names.c',
     'scenario/test_scenario.c',

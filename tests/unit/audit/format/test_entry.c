@@ -5,6 +5,7 @@
 #include "vectors.h"
 
 #include "audit/format/entry.h"
+#include "audit/format/summary_commitment.h"
 #include "audit/format/tip.h"
 #include "base/err.h"
 #undef fail /* cmocka has one too */
@@ -328,6 +329,17 @@ static void test_types_have_names(void **state)
 	assert_string_equal(entry_type_text(ENTRY_TYPES), "?");
 }
 
+static void test_summary_without_memory_has_no_commitment(void **state)
+{
+	const struct fixture *fixture = *state;
+	struct hash salt = {0}, digest;
+	struct arena mem;
+
+	arena_init(&mem, 1);
+	assert_false(summary_commit_value(&salt, fixture->vectors, &mem, &digest));
+	arena_fini(&mem);
+}
+
 int main(int argc, char **argv)
 {
 #define WITH_ENTRY(test) cmocka_unit_test_setup_teardown(test, begin, end)
@@ -345,6 +357,7 @@ int main(int argc, char **argv)
 		WITH_ENTRY(test_an_empty_text),
 		WITH_ENTRY(test_the_tip_is_kept),
 		WITH_ENTRY(test_types_have_names),
+		WITH_ENTRY(test_summary_without_memory_has_no_commitment),
 	};
 
 	vectors_file = argc == 2 ? argv[1] : "audit.json";

@@ -244,6 +244,21 @@ static void expect_detail(const struct trial *trial, const char *words)
 		fail_msg("%s", trial->faults.faults[trial->faults.count - 1].detail);
 }
 
+static void test_lenient_action_accepts_a_text_too_long_to_match(void **state)
+{
+	static char text[2 * MATCHER_TEXT_MAX];
+	struct trial trial;
+	struct str body;
+
+	memset(text, 'a', sizeof(text) - 1);
+	begin(&trial, "{\"s\":{\"type\":\"string\",\"pattern\":\"^b\"}}");
+	trial.action.is_lenient = true;
+	body = arena_printf(&trial.mem, "{\"s\":\"%s\"}", text);
+	expect_command(&trial, body.at, body.at);
+	expect_fault(&trial, "{\"s\":\"a\"}", "/s", "pattern");
+	end(&trial);
+}
+
 /* The time that matching takes is bounded, whatever is sent. */
 static void test_much_matching(void **state)
 {
@@ -626,20 +641,34 @@ static void test_the_gates_own_field(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_tree),	       cmocka_unit_test(test_the_gates_own_field),
-		cmocka_unit_test(test_body),	       cmocka_unit_test(test_without_fields),
-		cmocka_unit_test(test_types),	       cmocka_unit_test(test_presence),
-		cmocka_unit_test(test_defaults),       cmocka_unit_test(test_server_assigned),
-		cmocka_unit_test(test_strings),	       cmocka_unit_test(test_patterns),
-		cmocka_unit_test(test_much_matching),  cmocka_unit_test(test_bounds),
-		cmocka_unit_test(test_choices),	       cmocka_unit_test(test_money),
-		cmocka_unit_test(test_currencies),     cmocka_unit_test(test_money_bounds),
-		cmocka_unit_test(test_money_in_lists), cmocka_unit_test(test_references),
-		cmocka_unit_test(test_nested),	       cmocka_unit_test(test_unknown),
-		cmocka_unit_test(test_long_unknown),   cmocka_unit_test(test_every_fault),
-		cmocka_unit_test(test_many_faults),    cmocka_unit_test(test_secrets),
-		cmocka_unit_test(test_shown_values),   cmocka_unit_test(test_token),
+		cmocka_unit_test(test_tree),
+		cmocka_unit_test(test_the_gates_own_field),
+		cmocka_unit_test(test_body),
+		cmocka_unit_test(test_without_fields),
+		cmocka_unit_test(test_types),
+		cmocka_unit_test(test_presence),
+		cmocka_unit_test(test_defaults),
+		cmocka_unit_test(test_server_assigned),
+		cmocka_unit_test(test_strings),
+		cmocka_unit_test(test_patterns),
+		cmocka_unit_test(test_much_matching),
+		cmocka_unit_test(test_bounds),
+		cmocka_unit_test(test_choices),
+		cmocka_unit_test(test_money),
+		cmocka_unit_test(test_currencies),
+		cmocka_unit_test(test_money_bounds),
+		cmocka_unit_test(test_money_in_lists),
+		cmocka_unit_test(test_references),
+		cmocka_unit_test(test_nested),
+		cmocka_unit_test(test_unknown),
+		cmocka_unit_test(test_long_unknown),
+		cmocka_unit_test(test_every_fault),
+		cmocka_unit_test(test_many_faults),
+		cmocka_unit_test(test_secrets),
+		cmocka_unit_test(test_shown_values),
+		cmocka_unit_test(test_token),
 		cmocka_unit_test(test_little_memory),
+		cmocka_unit_test(test_lenient_action_accepts_a_text_too_long_to_match),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -91,6 +91,20 @@ static void test_invalid_utf8_is_undecided(void **state)
 	matcher_fini(&matcher);
 }
 
+static void test_too_long_text_is_undecided(void **state)
+{
+	static const char text[MATCHER_TEXT_MAX + 1] = "prod";
+	struct matcher matcher;
+	bool matches = false;
+
+	begin(&matcher, "^prod");
+	assert_int_equal(
+		matcher_search(&matcher, str_of(text, sizeof(text)), &(size_t){0}, &matches),
+		MATCHER_UNDECIDED);
+	assert_false(matches);
+	matcher_fini(&matcher);
+}
+
 /* A pattern that remembers which of the last 20 letters were an a: a new state at each byte. */
 static void test_forgets(void **state)
 {
@@ -130,6 +144,7 @@ int main(void)
 		cmocka_unit_test(test_invalid_utf8_is_undecided),
 		cmocka_unit_test(test_forgets),
 		cmocka_unit_test(test_wrong_pattern),
+		cmocka_unit_test(test_too_long_text_is_undecided),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -30,10 +30,38 @@ static void a_write_without_an_action_awaits_its_retry(void **state)
 	assert_true(may_resend(STR("removed"), false));
 }
 
+/* The write was stored before the upstream's profile declared a key in the body. */
+static bool may_resend_body(struct str body)
+{
+	struct settings_upstream upstream = {
+		.timeout_ms = 1000, .service = STR("https://a.test"), .has_profile_key = true};
+	const struct settings settings = {.upstreams = &upstream, .upstream_count = 1};
+	const struct policy policy = {.settings = &settings,
+				      .downstream_key = {.field = STR("key"), .for_ms = HOUR_MS}};
+	const struct store_operation operation = {.sent_ms = HOUR_MS};
+	const struct store_request request = {
+		.method = STR("POST"), .body = body, .key_place = STR("none https://a.test")};
+
+	return plan_may_resend(&(struct plan_facts){.policy = &policy,
+						    .operation = &operation,
+						    .request = &request,
+						    .now_ms = HOUR_MS + 1,
+						    .is_wished = true});
+}
+
+static void only_the_clients_key_in_the_body_allows_a_resend(void **state)
+{
+	assert_true(may_resend_body(STR("{\"key\":\"k1\"}")));
+	assert_false(may_resend_body(STR("{\"key\":\"\"}")));
+	assert_false(may_resend_body(STR("{\"other\":\"k1\"}")));
+	assert_false(may_resend_body(STR("key=k1")));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_write_without_an_action_awaits_its_retry),
+		cmocka_unit_test(only_the_clients_key_in_the_body_allows_a_resend),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

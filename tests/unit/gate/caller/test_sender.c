@@ -2,6 +2,7 @@
 #include "gate_test.h"
 
 #include "core/attach_sources.h"
+#include "gate/caller/header_check.h"
 #include "gate/caller/sender.h"
 
 static struct sender_comparison compare_with_released(int64_t destination, struct arena *mem)
@@ -33,10 +34,27 @@ static void missing_sources_neither_refuse_nor_blame_a_variable(void **state)
 	arena_fini(&mem);
 }
 
+static void a_check_without_memory_fails(void **state)
+{
+	static const uint8_t key[HEADER_DIGEST_KEY_SIZE];
+	struct settings_upstream upstream = {.name = STR("api")};
+	const struct settings settings = {.upstreams = &upstream, .upstream_count = 1};
+	const struct header_request request = {.settings = &settings, .upstream = &upstream};
+	struct header_check check = {0};
+	struct arena mem;
+
+	arena_init(&mem, 1);
+	assert_int_equal(header_check_add_sender(&request, key, STR(""), &mem, &check),
+			 FAIL_MEMORY);
+	assert_null(check.digests.at);
+	arena_fini(&mem);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(missing_sources_neither_refuse_nor_blame_a_variable),
+		cmocka_unit_test(a_check_without_memory_fails),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
