@@ -155,7 +155,7 @@ static struct str find_flaw(struct plan *plan, const struct trace *trace)
 		return arena_printf(plan->mem, "%swithout any fault, the command %s", cause.at,
 				    trace->ending.at);
 	if (trace->gaps.len)
-		return STR("a named route was not written, or a connection bypassed the gateway");
+		return STR("a connection bypassed the gateway");
 	return plan->all.count
 		       ? STR("")
 		       : arena_printf(plan->mem, "%sno upstream accepted a write", cause.at);
