@@ -54,9 +54,15 @@ static bool rewrite(struct str text, enum document_format format, const char *pr
 {
 	static const char *const patterns[] = {"send_*", NULL};
 	static const char *const hosts[] = {"--profile", "github", "--host", "a.test", NULL};
-	const struct rewrite how = {
-		program,	 "/gate \"1\".yaml", patterns, is_file,
-		count_installed, unwrapped,	     hosts,    .keeps_remote = keep_if_needed};
+	const struct rewrite how = {.program = program,
+				    .config = "/gate \"1\".yaml",
+				    .host_file = "/a \"b\".json",
+				    .approve = patterns,
+				    .is_file = is_file,
+				    .report = count_installed,
+				    .owner = unwrapped,
+				    .hosts = hosts,
+				    .keeps_remote = keep_if_needed};
 	struct arena mem;
 	struct document document = {.text = text, .format = format, .mem = &mem};
 	int r;
