@@ -101,6 +101,7 @@ def test_key_that_was_sent_before_the_setting_is_not_sent_again(start_gate, api)
 def test_probe_searches_for_the_forwarded_key(start_gate, upstream):
     """A search for the derived key would prove a false absence. The key's lifetime is too short for a resend."""
     record = {'id': 'pay_1', 'key': 'order-7'}
+    upstream.forget()
     upstream.always('/pay', drop())
     upstream.always('/find', answer(200, [('Content-Type', 'application/json')], json.dumps([record]).encode()))
     gate = start_gate(None, file(upstream, downstream_key=FROM_CLIENT | {'for': '1s'},
