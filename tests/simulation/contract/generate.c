@@ -6,7 +6,7 @@
 enum { ATTEMPTS_MAX = 3, EDIT_CHOICES = 10, QUEUE_PERCENT = 3, REMOVAL_PERCENT = 10 };
 enum { RULE_PERCENT = 35, OUTLINE_PERCENT = 25, FINISH_OUTLINE_PERCENT = 55 };
 enum { CONTENT_EVERY = 5, CONTENT_OUTLINE_PERCENT = 40 }; /* one in so many seeds */
-enum { EXTENDED_EVERY = 7, KEYED_EVERY = 3, ROLLOVER_MAX_MS = 300 };
+enum { EXTENDED_EVERY = 7, KEYED_EVERY = 3, DOUBTFUL_EVERY = 9, ROLLOVER_MAX_MS = 300 };
 enum { LATE_PROBE = UNUSED };	 /* of a drawn file: it starts without a probe, for one account */
 enum { FIRST_RESEND_MS = 1500 }; /* by then, the gateway has resent an action's lost write */
 
@@ -447,6 +447,18 @@ static void leave_undeclared(uint64_t state, struct script *script)
 	}
 }
 
+/* With OK_FALSE. Otherwise each kind of response that proves nothing would be rare. */
+static void doubt_lost_responses(struct script *script)
+{
+	for (struct line *line = script->lines; line->level; line++) {
+		int *option = line->option;
+
+		if (option[LOSE_REQUEST] || option[LOSE_RESPONSE])
+			option[option[LOSE_REQUEST] ? FAIL_BEFORE : FAIL_AFTER] = 2;
+		option[LOSE_REQUEST] = option[LOSE_RESPONSE] = 0;
+	}
+}
+
 void contract_generate(uint64_t seed, struct script *out)
 {
 	generate(seed, out);
@@ -456,6 +468,8 @@ void contract_generate(uint64_t seed, struct script *out)
 		leave_undeclared(~seed, out);
 	out->lines->option[STORE_SERVER] |= (int)(seed % 2);
 	out->lines->option[OK_FALSE] = seed % 3 == 0;
+	if (seed % DOUBTFUL_EVERY == 0)
+		doubt_lost_responses(out);
 }
 
 /* Most attempts leave their write unknown, and something then meets the gateway's resend. */
