@@ -34,7 +34,7 @@ struct links {
 static void note_labels(void *context, const struct multipart_part *part);
 static void visit_links(void *context, const struct multipart_part *part);
 static void edit_part(void *context, const struct multipart_part *part);
-static void link_to(struct links *links, struct str label, bool is_encoded);
+static void link_to(struct links *links, struct str text, bool is_encoded);
 static void copy_until(struct links *links, const char *end);
 
 int multipart_relabel(struct str content_type, struct str body, struct buf *out_type,

@@ -232,9 +232,8 @@ static void restore(const char *name, const char *value, char *const *command, b
 {
 	if (strcmp(name, "PYTHONPATH") == 0)
 		prepend(name, value, ':');
-	else if (strcmp(name, JAVA_VARIABLE) == 0 && sets_route)
-		prepend(name, value, ' ');
-	else if (strcmp(name, "NODE_OPTIONS") == 0 && !limits_node(command))
+	else if ((strcmp(name, JAVA_VARIABLE) == 0 && sets_route) ||
+		 (strcmp(name, "NODE_OPTIONS") == 0 && !limits_node(command)))
 		prepend(name, value, ' ');
 	else if (strcmp(name, "NODE_OPTIONS") != 0 && !environment_is_set(name) &&
 		 (sets_route || str_starts_with(str_from(name), STR("COUNTERFOIL_"))))

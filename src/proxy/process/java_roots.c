@@ -37,8 +37,8 @@ static void find_certificates(struct str file, BIO *out)
 {
 	while (file.len) {
 		struct str rest = file, parts = cut_element(&rest, DER_SEQUENCE);
-		bool is_certificate = cut_element(&parts, DER_SEQUENCE).len &&
-				      cut_element(&parts, DER_SEQUENCE).len &&
+		bool has_contents = cut_element(&parts, DER_SEQUENCE).len > 0;
+		bool is_certificate = has_contents && cut_element(&parts, DER_SEQUENCE).len &&
 				      cut_element(&parts, DER_BIT_STRING).len && !parts.len;
 
 		if (is_certificate)
