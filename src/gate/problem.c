@@ -119,7 +119,7 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 		 "try again, use a new idempotency key and put the ID of the failed operation in "
 		 "Counterfoil-Retry-Of."},
 	[PROBLEM_OUTCOME_UNKNOWN] =
-		{"outcome-unknown", 409, "Outcome unknown", ADVICE_QUERY, 30,
+		{"outcome-unknown", 503, "Outcome unknown", ADVICE_QUERY, 30,
 		 "The request may have executed, but no definitive response arrived. Poll the "
 		 "status API or retry with the same idempotency key. Never use a new idempotency "
 		 "key. The gateway resends only if a probe finds no result or the upstream "

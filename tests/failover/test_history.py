@@ -4,7 +4,7 @@ import pytest
 from history import Effect, Reply, Write, check
 
 CREATED = 201, 'completed', 'op1', b'a'
-UNKNOWN = 409, 'unknown', 'op1'
+UNKNOWN = 503, 'unknown', 'op1'
 
 
 def write(*replies):

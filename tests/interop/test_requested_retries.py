@@ -100,5 +100,5 @@ def test_a_cross_origin_page(pair, call):
     assert foreign == 'Failed to fetch'
     assert results[:3] == [{**first, 'outcome': 'created'}, foreign, {**first, 'outcome': 'replayed'}]
     assert [(each['status'], each['outcome'], each['body']['error']['code']) for each in results[3:5]] == [
-        (504, 'unknown', 'outcome-unknown'), (409, 'unknown', 'outcome-unknown')]
+        (504, 'unknown', 'outcome-unknown'), (503, 'unknown', 'outcome-unknown')]
     assert (results[5], direct.effects(), behind.effects()) == (foreign, 1, 2)

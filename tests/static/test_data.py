@@ -63,7 +63,7 @@ class Handover:
         assert gateway.post('/json', 'json', json={'é': 2}).status == 422
         for n, (_, other) in enumerate(NAMES):
             assert gateway.post('/people', f'again-{n}', json={'name': other}).outcome != 'created'
-        assert gateway.post('/deploy', 'lost', json={'name': 'Zürich'}).status == 409
+        assert gateway.post('/deploy', 'lost', json={'name': 'Zürich'}).status == 503
         assert gateway.post('/deploy', 'next', json={'name': 'Zürich'}).slug == 'lock-held'
         assert len(self.upstream.seen()) == sent
 

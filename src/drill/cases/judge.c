@@ -18,7 +18,9 @@ enum judged judge(const struct target_answer *answer)
 		return JUDGED_NOTHING;
 	if (status >= 200 && status <= 299)
 		return JUDGED_SUCCESS;
-	if (status == 409 || status == 504)
+	if (status == 409 || status == 504 ||
+	    (status == 503 &&
+	     str_equal(target_header(answer, STR("Operation-Outcome")), STR("unknown"))))
 		return JUDGED_UNKNOWN;
 	if (status == 408 || status == 425 || status == 429 || status >= 500)
 		return JUDGED_AGAIN;

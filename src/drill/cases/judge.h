@@ -8,7 +8,7 @@
 
 enum judged {
 	JUDGED_SUCCESS, /* 2xx */
-	JUDGED_UNKNOWN, /* 409, 504: it does not say that the write was done, nor that it was not */
+	JUDGED_UNKNOWN, /* 409, 504, or a gateway's 503 for an unknown outcome */
 	JUDGED_AGAIN,	/* 408, 425, 429, other 5xx: a client would ask again */
 	JUDGED_REFUSED, /* every other status */
 	JUDGED_NOTHING, /* there is no answer */

@@ -41,7 +41,7 @@ TABLE = [
     ('in flight', 'changed', '503 operation-running', '422 key-reused'),
     ('in flight', 'other caller', '403 other-caller', '403 other-caller'),
     ('server error', 'same', '503 outcome-unknown', '500 unknown'),
-    ('lost', 'same', '503 outcome-unknown', '409 outcome-unknown'),
+    ('lost', 'same', '503 outcome-unknown', '503 outcome-unknown'),
     ('lost', 'changed', '503 outcome-unknown', '422 key-reused'),
     ('lost', 'new key', '503 outcome-unknown', 'sent'),
     ('happened', 'same', '410 response-not-retained', '410 response-not-retained'),

@@ -157,7 +157,7 @@ def test_a_keyed_action_has_the_data_listeners_rules(enter, entrance, upstream):
     upstream.plan('/keyed', answer(400), drop())
     assert [send('/keyed', key='refused', Counterfoil_Task='job') for _ in range(3)] == ['sent', 'replayed', 'replayed']
     assert send('/keyed', key='lost') == 'sent' and send.response.status == 504
-    assert send('/keyed', key='lost') == 409
+    assert send('/keyed', key='lost') == 503
     for name in ('Stripe-Account', 'X-Amz-Target', 'X-Api-Key', 'Authorization'):
         assert send('/keyed', key=name, **{name: 'first'}) == 'sent'
         assert send('/keyed', key=name, **{name: 'second'}) in (403, 409, 422), name

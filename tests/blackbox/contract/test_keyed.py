@@ -181,7 +181,7 @@ def test_polling_client_is_told_to_retry_if_that_resends(start_gate, upstream, d
     upstream.plan('/notes', drop())
     status = '/.counterfoil/operations/' + gate.request(method, '/notes', token='a', json={}).operation
     eventually(lambda: (gate.get(status).json()['retry']['advice'] == 'same_key') == is_resent)
-    assert gate.request(method, '/notes', token='a', json={}).status == (201 if is_resent else 409)
+    assert gate.request(method, '/notes', token='a', json={}).status == (201 if is_resent else 503)
     assert len(upstream.seen('/notes')) == 1 + is_resent
 
 

@@ -66,5 +66,5 @@ def test_the_advised_business_key(serve, config, sandbox, tmp_path):
     # Shows that the line which the page advises prevents the duplicate.
     [advice] = [code for code in section(GUIDE, 'Yes, twice').split('`') if code.startswith('unique:')]
     config['actions']['payments.create'].update(yaml.safe_load(advice))
-    assert walk(PAYMENTS.replace('504 409', '504 503'), serve(config), tmp_path) == 1
+    assert walk(PAYMENTS, serve(config), tmp_path) == 1
     assert sandbox.effects()['keys'] == {'key-a': 1, 'key-b': 1, 'key-d': 1}

@@ -112,7 +112,7 @@ def test_walk_through(sandbox, start_gate, token):
     lost = gate.request('POST', '/v1/tickets', token=token + '-lost', **post)
     assert (lost.status, lost.slug) == (504, 'outcome-unknown')
     for _ in range(3):
-        assert gate.request('POST', '/v1/tickets', token=token + '-lost', **post).status == 409
+        assert gate.request('POST', '/v1/tickets', token=token + '-lost', **post).status == 503
     assert sandbox.kinds()['tickets'] == 2
     sandbox.request('PUT', '/faults', b'{"fault": "status=429"}')
     busy = gate.request('POST', '/v1/tickets', token=token + '-busy', **post)

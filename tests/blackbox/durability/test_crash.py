@@ -6,7 +6,6 @@ import pytest
 
 from harness.client import Closed
 from harness.upstream import Hold, Upstream, answer, created, delayed, held
-from harness.versions import pending
 from harness.waiting import eventually
 
 CLIENTS = 6
@@ -143,7 +142,7 @@ def test_killed_while_it_runs(start_gate, upstream, path, token):
     gate.restart()
     for _ in range(2):
         again = gate.post(path, token)
-        assert again.slug == 'outcome-unknown' and again.status == pending(again, 409)
+        assert again.slug == 'outcome-unknown' and again.status == 503
     assert upstream.effects(path) == 1
 
 

@@ -15,7 +15,6 @@ import pytest
 from harness.client import Closed
 from harness.fault import FOREVER, Machine, needs_machine
 from harness.upstream import Hold, answer, created, drop, held
-from harness.versions import pending
 from harness.waiting import WAIT_SECONDS, eventually
 
 pytestmark = needs_machine
@@ -123,7 +122,7 @@ class Story:
         for response in finals:
             assert (now.status, now.body) == (response.status, response.body), f'{key}: {now} {told}'
             assert now.operation == response.operation and now.outcome == 'replayed', f'{key}: {now}'
-        if now.outcome == 'replayed' or now.slug == 'outcome-unknown' and now.status == pending(now, 409):
+        if now.outcome == 'replayed' or now.slug == 'outcome-unknown' and now.status == 503:
             assert after == before, f'{key}: sent again; {now} {told}'
             assert before == 1 or now.outcome == 'unknown', f'{key}: a replay of nothing; {now} {told}'
         else:

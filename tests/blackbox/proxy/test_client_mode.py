@@ -115,7 +115,7 @@ def test_server_error_is_relayed_to_every_retry(gate, upstream, path, token, sta
         response = gate.post(path, token, headers=SDK)
         assert (response.status, response.body, response.state) == (status, ERROR, 'unknown')
     assert_problem(gate.post(path, token, headers=SDK, json={'n': 2}), 422, 'key-reused')
-    assert_problem(gate.post(path, token), 409, 'outcome-unknown')
+    assert_problem(gate.post(path, token), 503, 'outcome-unknown')
     assert upstream.effects(path) == 1
 
 
@@ -128,7 +128,7 @@ def test_only_a_whole_response_is_relayed(gate, upstream, number, token, behavio
         assert (first.status, first.state) == (retry.status, retry.state) == (302, 'unknown')
     else:
         assert_problem(first, 504, 'outcome-unknown')
-        assert_problem(retry, 409, 'outcome-unknown')
+        assert_problem(retry, 503, 'outcome-unknown')
     assert upstream.effects(path) == 1
 
 

@@ -38,7 +38,7 @@ def test_errors_carry_the_upstreams_permission(gate, upstream, path, token, line
     upstream.plan(path, drop())
     errors = [gate.post(path, key, headers={'Origin': APP}, json=body)
               for key, body in ((token, 1), (token, 1), (token, 2), (None, 1))]
-    assert [each.status for each in errors] == [504, 409, 422, 400]
+    assert [each.status for each in errors] == [504, 503, 422, 400]
     for each in errors:
         assert [(name, each.one(name)) for name in (ALLOW, CREDENTIALS) if each.all(name)] == lines
         assert {'operation-id', 'operation-state', 'retry-after'} <= listed(each, 'Access-Control-Expose-Headers')

@@ -8,7 +8,6 @@ from harness.client import assert_problem
 from harness.gate import config
 from harness.rules import ruled
 from harness.upstream import Hold, Paced, behaviour, chunks, drop, held, raw
-from harness.versions import pending
 
 SSE = [('Content-Type', 'text/event-stream; charset=utf-8')]
 HEAD = b'HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\nTransfer-Encoding: chunked\r\n\r\n'
@@ -60,7 +59,7 @@ def test_broken_stream_never_shows_its_end(gate, upstream, path, token, ending):
             stream.read()
     assert broken.value.partial == b''
     retry = gate.post(path, token, body=b'')
-    assert_problem(retry, pending(retry, 409), 'outcome-unknown')
+    assert_problem(retry, 503, 'outcome-unknown')
     assert upstream.effects(path) == 1
 
 

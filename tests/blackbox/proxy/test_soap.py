@@ -70,4 +70,4 @@ def test_the_fault_for_a_resend_is_withheld(start_gate, upstream, path, token):
     wait = {'Prefer': 'wait=1'}  # a held retry would wait out the backoff
     assert call(gate, path, token, V11, **wait).status != 500
     eventually(lambda: gate.operation(id).get('upstream_status') == 500)
-    assert call(gate, path, token, V11, Prefer='wait=0').status == 409
+    assert call(gate, path, token, V11, Prefer='wait=0').status == 503

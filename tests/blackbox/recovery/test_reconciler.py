@@ -318,7 +318,7 @@ def test_a_crowd_asks_one_question_at_a_time(desk, upstream):
     first = desk.lose(drop())
     answers = at_once(20, lambda n: desk.post(wait=10))
     desk.wait(first)
-    assert {a.status for a in answers} <= {201, pending(first, 409)}, answers
+    assert {a.status for a in answers} <= {201, 503}, answers
     assert len(upstream.seen(desk.find)) <= 4
     assert desk.sent() == 1
 

@@ -7,7 +7,6 @@ import pytest
 from harness.client import assert_problem
 from harness.gate import config
 from harness.upstream import Hold, answer, created, drop, half, hang, held, raw, reset, reset_at_head
-from harness.versions import pending
 from harness.waiting import eventually
 
 SAFE = {'query', 'wait', 'human', 'stop'}
@@ -33,7 +32,7 @@ def assert_unknown(gate, upstream, path, token, first, **options):
     assert problem['operation']['state'] == 'unknown'
     for _ in range(2):
         again = gate.post(path, token, **options)
-        assert_problem(again, pending(again, 409), 'outcome-unknown', advice=SAFE)
+        assert_problem(again, 503, 'outcome-unknown', advice=SAFE)
         assert (again.outcome, again.state) == ('unknown', 'unknown')
         assert again.operation == first.operation
     assert gate.operation(first.operation, options.get('account'))['state'] == 'unknown'
@@ -93,7 +92,7 @@ def test_a_reset_before_the_body_was_read(gate, upstream, path, token):
     first = gate.post(path, token, json={'n': 'x' * 300000})
     assert_problem(first, 504, 'outcome-unknown', advice=SAFE)
     again = gate.post(path, token, json={'n': 'x' * 300000})
-    assert_problem(again, pending(again, 409), 'outcome-unknown', advice=SAFE)
+    assert_problem(again, 503, 'outcome-unknown', advice=SAFE)
     assert upstream.seen(path) == []
 
 
@@ -181,7 +180,7 @@ def test_a_waiting_retry_is_told_in_the_end(gate, upstream, path, token):
     upstream.plan(path, drop())
     gate.post(path, token)
     waited = gate.post(path, token, headers={'Prefer': 'wait=1'})
-    assert_problem(waited, pending(waited, 409), 'outcome-unknown', advice=SAFE)
+    assert_problem(waited, 503, 'outcome-unknown', advice=SAFE)
     assert upstream.effects(path) == 1
 
 

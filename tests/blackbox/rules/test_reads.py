@@ -106,7 +106,7 @@ def test_a_mutation_by_get_is_not_resent_after_a_lost_response(gate, upstream, s
         gate.get('/graphql', connection=connection)  # leaves a pooled upstream connection
         upstream.plan('/graphql', drop())
         assert gate.get('/graphql' + BY_GET, token=token, connection=connection).status >= 500
-    assert gate.get('/graphql' + BY_GET, token=token).status == 409
+    assert gate.get('/graphql' + BY_GET, token=token).status == 503
     assert len(sent()) == 2
 
 

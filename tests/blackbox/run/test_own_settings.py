@@ -85,7 +85,7 @@ def test_verifiable_server_is_checked_once_and_stays_protected(shell: Shell, api
     api.plan('/x', drop())
     assert post(run, api.port, context, OWN_ROOTS, key='k') == 504
     api.tls, context.check_hostname = certs.server(other=True), False
-    assert [post(run, api.port, context, OWN_ROOTS, address, key='k') for address in ('', '127.0.0.1')] == [409, 409]
+    assert [post(run, api.port, context, OWN_ROOTS, address, key='k') for address in ('', '127.0.0.1')] == [503, 503]
     assert api.effects('/x') == 3 and DIRECT not in report(run)
 
 
@@ -183,7 +183,7 @@ def test_gateway_connects_to_the_clients_address(shell: Shell, api: Upstream, ot
         assert post(run, api.port, context, address=address, request='GET /x') == 200
         assert [seen.get('Host') for seen in server.seen(since=mark)] == [f'localhost:{api.port}'] * 2
     other.plan('/x', drop())
-    assert [post(run, api.port, context, address=address, key='k') for address in (OTHER, '127.0.0.1')] == [504, 409]
+    assert [post(run, api.port, context, address=address, key='k') for address in (OTHER, '127.0.0.1')] == [504, 503]
     assert DIRECT not in report(run)
 
 

@@ -55,7 +55,7 @@ def test_a_backup_restores_whole(restored, upstream, recording):
     def assert_remembered():
         paid, lost = send(restored, '/paid'), send(restored, '/lost')
         assert (paid.outcome, paid.operation, paid.body.decode()) == ('replayed', recording['paid'], recording['body'])
-        assert (lost.status, lost.state, lost.operation) == (409, 'unknown', recording['lost'])
+        assert (lost.status, lost.state, lost.operation) == (503, 'unknown', recording['lost'])
 
     assert_remembered()
     assert send(restored, '/new').slug == 'restore-hold'

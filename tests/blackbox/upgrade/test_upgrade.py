@@ -107,7 +107,7 @@ def test_a_key_stored_without_its_tenant_header_is_not_sent_again(gateway, upstr
 @pytest.mark.parametrize('path', ['/running', '/deployments'])
 def test_an_unknown_outcome_is_not_sent_again(gateway, upstream, path):
     for who in CALLERS:
-        assert send(gateway, who, path).status == 409
+        assert send(gateway, who, path).status == 503
     assert upstream.effects(path) == 0
 
 

@@ -256,8 +256,10 @@ static bool is_retained(const struct sent *effect)
 
 static void check_retained(const struct sent *request, int status)
 {
+	if (status == 503 && !str_equal(request->problem, STR("outcome-unknown")))
+		return;
 	for_each_sent (each) {
-		if (each->acknowledged && each->acknowledged < request->at && status != 503 &&
+		if (each->acknowledged && each->acknowledged < request->at &&
 		    has_same_key(each, request) && has_same_content(each, request) &&
 		    key_taken(each) && is_retained(each) && !each->has_freed_key &&
 		    !each->has_large_response && request->result != each)

@@ -40,7 +40,7 @@ static void a_slug_is_one_problem(void **state)
 			bool is_same = strcmp(problem_kind((enum problem)i)->slug,
 					      problem_kind((enum problem)k)->slug) == 0;
 
-			/* the first time it is 504, later 409 */
+			/* the first time it is 504, later 503 */
 			assert_int_equal(is_same, i == PROBLEM_OUTCOME_UNKNOWN &&
 							  k == PROBLEM_OUTCOME_UNKNOWN_NOW);
 		}
@@ -93,7 +93,7 @@ static void the_statuses_are_those_of_the_contract(void **state)
 		{PROBLEM_KEY_MALFORMED, "key-malformed", 400, ADVICE_FIX},
 		{PROBLEM_KEY_REUSED, "key-reused", 422, ADVICE_FIX},
 		{PROBLEM_OPERATION_RUNNING, "operation-running", 409, ADVICE_WAIT},
-		{PROBLEM_OUTCOME_UNKNOWN, "outcome-unknown", 409, ADVICE_QUERY},
+		{PROBLEM_OUTCOME_UNKNOWN, "outcome-unknown", 503, ADVICE_QUERY},
 		{PROBLEM_OUTCOME_UNKNOWN_NOW, "outcome-unknown", 504, ADVICE_QUERY},
 		{PROBLEM_KEY_EXPIRED, "key-expired", 410, ADVICE_STOP},
 		{PROBLEM_RESPONSE_NOT_RETAINED, "response-not-retained", 410, ADVICE_STOP},

@@ -83,7 +83,6 @@ static void promise_to_finish(struct request *request)
 	request->result.outcome = OUTCOME_UNKNOWN;
 	*problem = (struct problem_facts){
 		.problem = PROBLEM_OUTCOME_UNKNOWN,
-		.status = 503,
 		.after_s = (int)MIN((from_ms - now_ms) / 1000 + 1, RETRY_AFTER_LIMIT_S),
 		.finish_by_ms =
 			finish_deadline_ms(request->policy.action, &request->command.operation),

@@ -38,6 +38,16 @@ static void test_statuses(void **state)
 	}
 }
 
+static void test_unknown_outcome_is_no_outage(void **state)
+{
+	struct target_answer answer = answer_of(503, "");
+
+	answer.headers = STR("Operation-Outcome: unknown\n");
+	assert_int_equal(judge(&answer), JUDGED_UNKNOWN);
+	answer.headers = STR("Operation-Outcome: not_sent\n");
+	assert_int_equal(judge(&answer), JUDGED_AGAIN);
+}
+
 static void test_ids(void **state)
 {
 	const struct target_answer text = answer_of(201, "{\"data\":{\"id\":\"t/1\"}}");
@@ -109,9 +119,13 @@ static void test_headers(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_statuses),	cmocka_unit_test(test_ids),
-		cmocka_unit_test(test_the_same_answer), cmocka_unit_test(test_another_answer),
-		cmocka_unit_test(test_the_resource),	cmocka_unit_test(test_headers),
+		cmocka_unit_test(test_statuses),
+		cmocka_unit_test(test_ids),
+		cmocka_unit_test(test_unknown_outcome_is_no_outage),
+		cmocka_unit_test(test_the_same_answer),
+		cmocka_unit_test(test_another_answer),
+		cmocka_unit_test(test_the_resource),
+		cmocka_unit_test(test_headers),
 	};
 
 	return cmocka_run_group_tests(tests, setup, teardown);
