@@ -73,17 +73,20 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 	[PROBLEM_OPERATION_RUNNING] = {"operation-running", 409, "Operation in progress",
 				       ADVICE_WAIT, 1,
 				       "An earlier attempt is still in flight. Wait and retry with "
-				       "the same idempotency key, or poll the status API."},
+				       "the same idempotency key, or poll the status API.",
+				       .business_key_status = 503},
 	[PROBLEM_OPERATION_QUEUED] =
 		{"operation-queued", 202, "Operation queued", ADVICE_WAIT, 2,
 		 "The gateway has stored the request and will send it in the background. For the "
 		 "result, retry with the same idempotency key or poll the status API. A new "
-		 "idempotency key would queue a second operation."},
+		 "idempotency key would queue a second operation.",
+		 .business_key_status = 503},
 	[PROBLEM_APPROVAL_PENDING] =
 		{"approval-pending", 202, "Waiting for approval", ADVICE_WAIT, 10,
 		 "The gateway has stored the request and will send it once it is approved. For the "
 		 "result, retry with the same idempotency key or poll the status API. A new "
-		 "idempotency key would create a second approval request."},
+		 "idempotency key would create a second approval request.",
+		 .business_key_status = 503},
 	[PROBLEM_APPROVAL_DENIED] =
 		{"approval-denied", 403, "Approval denied", ADVICE_HUMAN, 0,
 		 "The request was not sent, and its retries are denied too. The `detail` field "
@@ -112,12 +115,14 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 	[PROBLEM_OPERATION_CANCELLED] =
 		{"operation-cancelled", 409, "Operation cancelled", ADVICE_NEW_KEY, 0,
 		 "The operation was cancelled before it was sent, or the upstream cancelled its "
-		 "job. To run it again, use a new idempotency key."},
+		 "job. To run it again, use a new idempotency key.",
+		 .business_key_status = 422},
 	[PROBLEM_OPERATION_FAILED] =
 		{"operation-failed", 409, "Operation failed", ADVICE_NEW_KEY, 0,
 		 "The gateway or an operator established that the operation did not succeed. To "
 		 "try again, use a new idempotency key and put the ID of the failed operation in "
-		 "Counterfoil-Retry-Of."},
+		 "Counterfoil-Retry-Of.",
+		 .business_key_status = 422},
 	[PROBLEM_OUTCOME_UNKNOWN] =
 		{"outcome-unknown", 503, "Outcome unknown", ADVICE_QUERY, 30,
 		 "The request may have executed, but no definitive response arrived. Poll the "
@@ -139,7 +144,8 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 	[PROBLEM_RETRY_REFUSED] =
 		{"retry-refused", 409, "No failed operation to retry", ADVICE_STOP, 0,
 		 "Counterfoil-Retry-Of must be the ID of a failed or cancelled operation in your "
-		 "account. This request was not sent and did not use up its idempotency key."},
+		 "account. This request was not sent and did not use up its idempotency key.",
+		 .business_key_status = 422},
 	[PROBLEM_LOCK_HELD] =
 		{"lock-held", 423, "Resource locked by another operation", ADVICE_WAIT, 5,
 		 "This request was not sent. Wait and retry with the same idempotency key. The "
@@ -271,7 +277,8 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 		 "This request was already made with a different credential", ADVICE_HUMAN, 0,
 		 "The earlier request had the same idempotency key and may have executed, so this "
 		 "one was not sent. Retry with the original credential, or ask an operator for the "
-		 "outcome. Do not use a new idempotency key for the same write."},
+		 "outcome. Do not use a new idempotency key for the same write.",
+		 .business_key_status = 422},
 	[PROBLEM_HEADERS_CHANGED] =
 		{"headers-changed", 409, "This request was already made with different headers",
 		 ADVICE_HUMAN, 0,
@@ -288,7 +295,8 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 		{"business-key-taken", 409, "The business key is already in use", ADVICE_STOP, 0,
 		 "Another account, tenant or task has an operation with the same business key, and "
 		 "its result cannot be shown to you. Or the store cannot tell which server an old "
-		 "business key or budget belongs to. This request was not sent."},
+		 "business key or budget belongs to. This request was not sent.",
+		 .business_key_status = 422},
 	[PROBLEM_REQUEST_DIFFERS] =
 		{"request-differs", 422, "A different request has this business key", ADVICE_FIX, 0,
 		 "This request was not sent. The `detail` field names what differs from the "
@@ -328,7 +336,8 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 	[PROBLEM_POSSIBLE_REPEAT] =
 		{"possible-repeat", 409, "An identical request was already made", ADVICE_STOP, 0,
 		 "Under `per: content`, a tool call that repeats a success is refused once. It was "
-		 "not sent, and the response quotes the earlier result. Calling again sends it."},
+		 "not sent, and the response quotes the earlier result. Calling again sends it.",
+		 .business_key_status = 422},
 };
 
 const struct problem_kind *problem_kind(enum problem problem)
@@ -339,7 +348,12 @@ const struct problem_kind *problem_kind(enum problem problem)
 
 int problem_status(const struct problem_facts *facts)
 {
-	return facts->status ? facts->status : problem_kind(facts->problem)->status;
+	const struct problem_kind *kind = problem_kind(facts->problem);
+
+	if (facts->status)
+		return facts->status;
+	return facts->has_business_key && kind->business_key_status ? kind->business_key_status
+								    : kind->status;
 }
 
 enum advice problem_advice(const struct problem_facts *facts)

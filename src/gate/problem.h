@@ -99,15 +99,20 @@ struct problem_kind {
 	enum advice advice;
 	int after_s;	  /* seconds before that; 0: at once, or never */
 	const char *help; /* for the help page: what it means, what to do */
+
+	/* For a write with a business key, in place of a 202 or 409: clients take both for "done".
+	 */
+	int business_key_status;
 };
 const struct problem_kind *problem_kind(enum problem problem);
 
 /* One occurrence. Zero what does not apply; after_s counts from 0, -1 is the kind's own. */
 struct problem_facts {
 	enum problem problem;
-	int status;	 /* 0: the kind's own */
-	int after_s;	 /* seconds; -1: the kind's own */
-	bool has_advice; /* otherwise the kind's own applies */
+	int status;	       /* 0: the kind's own */
+	int after_s;	       /* seconds; -1: the kind's own */
+	bool has_business_key; /* it answers such a write */
+	bool has_advice;       /* otherwise the kind's own applies */
 	enum advice advice;
 	const char *detail;		     /* this occurrence's own sentence; NULL: none */
 	const struct operation_id *id;	     /* of the operation it is about; NULL: none */

@@ -214,17 +214,11 @@ enum step request_ask(struct request *request)
 
 enum step request_problem(struct request *request, enum problem problem, const char *detail)
 {
-	const struct problem_kind *kind = problem_kind(problem);
-
 	request->result.problem = (struct problem_facts){
 		.problem = problem,
 		.detail = detail,
 		.after_s = -1,
+		.has_business_key = policy_has_business_key(&request->policy),
 	};
-	/* Clients take a success or a 409 for "done", and this write may be missing. */
-	if (policy_has_business_key(&request->policy) &&
-	    (kind->status < 400 || kind->status == 409))
-		request->result.problem.status =
-			kind->advice == ADVICE_WAIT || kind->advice == ADVICE_QUERY ? 503 : 422;
 	return STEP_ANSWER;
 }

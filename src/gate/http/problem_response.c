@@ -42,7 +42,7 @@ static void write_retry_hint(struct buf *headers, const struct problem_facts *fa
 	enum advice advice = problem_advice(facts);
 	/* An approval takes longer than an SDK's retries last, unless each of them waits (503). */
 	bool helps = (advice == ADVICE_WAIT || advice == ADVICE_SAME_KEY) &&
-		     (facts->problem != PROBLEM_APPROVAL_PENDING || facts->status == 503) &&
+		     (facts->problem != PROBLEM_APPROVAL_PENDING || problem_status(facts) == 503) &&
 		     (facts->problem != PROBLEM_CAP_EXCEEDED || facts->after_s <= SDK_WAIT_MAX_S);
 	const char *hint = helps ? "true" : "false";
 

@@ -118,6 +118,19 @@ static void the_statuses_are_those_of_the_contract(void **state)
 	}
 }
 
+static void a_business_key_is_never_told_that_it_is_done(void **state)
+{
+	for (int i = PROBLEM_NONE + 1; i < PROBLEM_COUNT; i++) {
+		const struct problem_facts facts = {(enum problem)i, .has_business_key = true};
+		int status = problem_status(&facts);
+
+		assert_true(status >= 400);
+		if (problem_advice(&facts) == ADVICE_WAIT ||
+		    problem_advice(&facts) == ADVICE_NEW_KEY)
+			assert_int_not_equal(status, 409);
+	}
+}
+
 /* One occurrence, written and read back. */
 struct written {
 	struct buf body, headers;
@@ -426,6 +439,7 @@ int main(void)
 		cmocka_unit_test(a_version_that_moved_frees_no_token),
 		cmocka_unit_test(waiting_and_trying_again_have_a_time),
 		cmocka_unit_test(the_statuses_are_those_of_the_contract),
+		cmocka_unit_test(a_business_key_is_never_told_that_it_is_done),
 		cmocka_unit_test(every_problem_can_be_written),
 		cmocka_unit_test(an_occurrence_has_its_own_facts),
 		cmocka_unit_test(a_held_lock_names_its_holder),
