@@ -1,9 +1,7 @@
 /*
- * What a status means, and what an attempt meets.
+ * What a status means.
  *
- * Two decisions, both on the safe side: a sending whose end is not certain never counts as
- * "the upstream did not act", and a token that names another request is a conflict before
- * anything of the stored operation is looked at.
+ * A sending whose end is not certain never counts as "the upstream did not act".
  *
  * What is neither declared nor by default in a class is read by what its standard says of it. A
  * status of 5xx that no standard has is read as 500 (RFC 9110 § 15): 520 to 530 and 599 are what
@@ -173,38 +171,6 @@ enum operation_event outcome_of_response(const struct status_classes *classes,
 			    response->rpc == RPC_FAILED)))
 		return is_final_failure(classes, response) ? EVENT_REFUSED : EVENT_LOST_SIGHT;
 	return event;
-}
-
-static enum verdict recognise_ended(const struct verdict_facts *facts)
-{
-	if (facts->state == STATE_CANCELLED) /* an earlier `not_sent` answer is not its end */
-		return VERDICT_CANCELLED;
-	if (!facts->has_answer)
-		return VERDICT_RESOLVED;
-	return facts->is_answer_kept ? VERDICT_REPLAY : VERDICT_NOT_RETAINED;
-}
-
-enum verdict outcome_recognise(const struct verdict_facts *facts)
-{
-	if (!hash_equal(facts->stored, facts->asked))
-		return VERDICT_CONFLICT;
-	switch (facts->state) {
-	case STATE_COMPLETED:
-	case STATE_FAILED:
-	case STATE_CANCELLED:
-		return recognise_ended(facts);
-	case STATE_RUNNING:
-		return VERDICT_RUNNING;
-	case STATE_QUEUED:
-		return facts->may_pick_up ? VERDICT_PICK_UP : VERDICT_QUEUED;
-	case STATE_AWAITING_APPROVAL:
-		return VERDICT_AWAITING_APPROVAL;
-	case STATE_UNKNOWN:
-		return VERDICT_UNKNOWN;
-	case STATE_COUNT:
-		break;
-	}
-	unreachable("an operation is in one of its states");
 }
 
 void status_classes_default(struct status_classes *out_classes)

@@ -1,8 +1,7 @@
 /*
  * What an attempt is told, and what its caller should do next.
  *
- * Pure decisions: from what the upstream answered to the event it is for the operation,
- * and from what the store holds under a token to the outcome of the attempt.
+ * Pure decisions: from what the upstream answered to the event it is for the operation.
  */
 #ifndef CORE_OUTCOME_H
 #define CORE_OUTCOME_H
@@ -147,28 +146,5 @@ enum operation_event outcome_of_response(const struct status_classes *classes,
  */
 const char *outcome_doubt(const struct status_classes *classes,
 			  const struct outcome_response *response);
-
-/* What an attempt meets under its token (the fingerprints have the account in them). */
-enum verdict {
-	VERDICT_PICK_UP,      /* queued and nothing left yet: this attempt may send it */
-	VERDICT_REPLAY,	      /* terminal, the answer is kept */
-	VERDICT_NOT_RETAINED, /* terminal, the answer was too large to keep */
-	VERDICT_CONFLICT,     /* another request has this token */
-	VERDICT_RUNNING,
-	VERDICT_QUEUED,
-	VERDICT_AWAITING_APPROVAL,
-	VERDICT_UNKNOWN,
-	VERDICT_CANCELLED, /* terminal without an answer of the upstream */
-	VERDICT_RESOLVED,  /* terminal by a probe or a person, without an answer kept */
-};
-struct verdict_facts {
-	const struct hash *stored; /* fingerprint of the operation */
-	const struct hash *asked;  /* fingerprint of this attempt */
-	enum operation_state state;
-	bool may_pick_up;    /* a queued one is sent by the attempt, not by the dispatcher */
-	bool has_answer;     /* the upstream's final status was recorded */
-	bool is_answer_kept; /* and its body */
-};
-enum verdict outcome_recognise(const struct verdict_facts *facts);
 
 #endif

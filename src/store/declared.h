@@ -9,7 +9,7 @@
 #ifndef STORE_DECLARED_H
 #define STORE_DECLARED_H
 
-#include "core/rules/declared/contract.h"
+#include "core/rules/declared/retry.h"
 #include "store/named.h"
 #include "store/record.h"
 
@@ -33,8 +33,8 @@ struct declared_lookup {
 	/* out; all zero if it leads to nothing */
 	struct declared_hit {
 		struct store_operation
-			*record;	   /* with its response, if it may be the key's write */
-		enum contract_write write; /* whether or not it still holds its key */
+			*record;	/* with its response, if it may be the key's write */
+		enum write_state write; /* whether or not it still holds its key */
 		bool holds_key;
 		bool is_freed;	    /* by an operator */
 		bool is_recent;	    /* under `per: content`: a repeated tool call is refused once */

@@ -1,11 +1,11 @@
 sources += files(
   'approval.c',
   'declared/amounts.c',
-  'declared/contract.c',
   'declared/definition.c',
   'declared/field_digests.c',
   'declared/fields.c',
   'declared/key.c',
+  'declared/retry.c',
   'distinct.c',
   'denial.c',
   'downstream_key.c',

@@ -112,12 +112,17 @@ enum step step_finish_finish(struct request *request);
 /* Should a probe look for the write that this request has just left unknown? */
 bool step_recover_is_due(const struct request *request);
 
+enum correction {
+	CORRECTION_NONE,
+	CORRECTION_NEW,	   /* its next claim takes the key from the refused operation */
+	CORRECTION_UNSENT, /* it is an earlier form of an unsent one, which its next claim sends */
+};
+
 /*
- * Compares the request with the refusals of its key. True: go to STEP_RECLAIM. Otherwise the
- * request may have become a retry of command.operation, and that may have become an earlier
- * operation.
+ * Compares the request with the refusals of its key. With CORRECTION_NONE, the request may have
+ * become a retry of command.operation, and that may have become an earlier operation.
  */
-bool step_correct_review(struct request *request);
+enum correction step_correct_review(struct request *request);
 
 /* Enter the waiting room of the operation that the request has met. False: it is full, or closed.
  */
@@ -131,8 +136,10 @@ bool step_check_is_due(const struct request *request);
 
 /* Does its caller wait, and for how much longer? */
 bool step_wait_is_wished(const struct request *request);
-/* Whether the request has met a running job, which it must poll before it is answered. */
-bool step_find_out_polls_job(const struct request *request);
+
+/* Whether the write is a running job, which the request must poll before it is answered. */
+struct store_operation;
+bool step_find_out_polls_job(const struct request *request, const struct store_operation *write);
 
 /* The request has resumed its write. It waits briefly in any case, or it would never see a 401. */
 void step_wait_for_resumed(struct request *request);

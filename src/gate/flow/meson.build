@@ -1,7 +1,6 @@
 sources += files(
   'claim_result.c',
   'concealment.c',
-  'declared/decide.c',
   'declared/delivery.c',
   'declared/earlier.c',
   'declared/promise.c',
@@ -18,6 +17,10 @@ sources += files(
   'parse.c',
   'preview.c',
   'relay.c',
+  'retry/business_key.c',
+  'retry/idempotency_key.c',
+  'retry/recover.c',
+  'retry/verdict.c',
   'secret_path.c',
   'status_query.c',
   'step_10_receive.c',

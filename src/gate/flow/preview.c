@@ -44,8 +44,7 @@ void request_preview_retry(struct request *request)
 	const struct store_command *claim = &request->command;
 	struct str preview;
 
-	if (claim->result != STORE_EXISTS || !claim->claim.lacks_preview ||
-	    !hash_equal(&claim->operation.fingerprint, &request->fingerprint) ||
+	if (!hash_equal(&claim->operation.fingerprint, &request->fingerprint) ||
 	    header_digests_differ(claim->operation.header_digests, &request->headers,
 				  HEADERS_FOR_RETRY, NULL))
 		return;

@@ -9,7 +9,7 @@ struct request;
 /* For the settlement of a write whose outcome is unknown; in request->mem. Empty: none is taken. */
 struct str request_preview(struct request *request);
 
-/* Stores a preview if the claim found this very request unknown without one, as after a crash. */
+/* For a retry of an unknown write that may lack one, as after a crash. Only if it is identical. */
 void request_preview_retry(struct request *request);
 
 #endif

@@ -36,7 +36,7 @@ bool relay_is_unconditional(const struct request *request)
 static bool met_business_key(const struct request *request)
 {
 	return policy_has_business_key(&request->policy) && !is_own_attempt(request) &&
-	       !request->is_maker && request->decided.verdict != CONTRACT_REPORT_END;
+	       !request->is_maker && request->decided.verdict != RETRY_NOT_SENT;
 }
 
 static bool gets_any_response(const struct request *request)

@@ -67,8 +67,8 @@ struct request {
 	int64_t known_revision; /* of key definitions, if newer than that of its settings; or 0 */
 	struct former_caller *former;	 /* once it has been needed; or NULL */
 	struct str legacy_rules_account; /* of command.claim.legacy_rules */
-	struct declared_result decided;	 /* with `declared` */
-	struct header_check headers;	 /* made for the first claim; empty for an inbox event */
+	struct declared_result decided;
+	struct header_check headers; /* made for the first claim; empty for an inbox event */
 	struct str lookup;  /* the question of its look-up, but for what only the operation knows */
 	bool is_dispatched; /* the dispatcher sends it, whenever it is queued */
 	bool is_claimed;    /* we hold it: it is ours to settle */

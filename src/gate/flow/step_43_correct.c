@@ -315,7 +315,7 @@ static bool repeats_newest(const struct request *request)
 				      NULL);
 }
 
-bool step_correct_review(struct request *request)
+enum correction step_correct_review(struct request *request)
 {
 	struct correctable_request sent = {
 		.policy = &request->policy,
@@ -327,16 +327,17 @@ bool step_correct_review(struct request *request)
 	struct correctable own = {0};
 	const char *change;
 
-	if (request->is_reuse || request->input.intake || request->policy.transport ||
+	if (request->input.intake || request->policy.transport ||
 	    policy_is_inbox(&request->policy) ||
 	    (!request->command.operation.refusal.len && !request->command.claim.predecessor_count))
-		return false;
+		return CORRECTION_NONE;
 	sent.lines = buf_str(request_lines(request));
 	if (request->lines.is_spoiled || correctable_describe(&sent, request->mem, &own) != 0)
-		return false;
+		return CORRECTION_NONE;
 	restore(request);
 	change = correction_of(request, &own);
 	if (change)
-		return claim_as_correction(request, change);
-	return !repeats_newest(request) && meet_earlier_form(request, &own);
+		return claim_as_correction(request, change) ? CORRECTION_NEW : CORRECTION_NONE;
+	return !repeats_newest(request) && meet_earlier_form(request, &own) ? CORRECTION_UNSENT
+									    : CORRECTION_NONE;
 }

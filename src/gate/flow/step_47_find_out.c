@@ -22,9 +22,8 @@ static int64_t longest_ms(const struct request *request)
 	       FIND_OUT_SPARE_MS;
 }
 
-bool step_find_out_polls_job(const struct request *request)
+bool step_find_out_polls_job(const struct request *request, const struct store_operation *write)
 {
-	const struct store_operation *write = &request->command.operation;
 	const struct action *action = request->policy.action;
 
 	return write->state == STATE_RUNNING && write->job.accepted_ms && action &&
@@ -45,7 +44,7 @@ static enum step ask_and_sit(struct request *request)
 {
 	int64_t wished_ms = request->wait_until_ms - request->loop->now_ms;
 	int64_t longest = longest_ms(request);
-	bool polls_job = step_find_out_polls_job(request);
+	bool polls_job = step_find_out_polls_job(request, &request->command.operation);
 
 	request->has_looked = true;
 	request->looked_epoch = request->epoch;

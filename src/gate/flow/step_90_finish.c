@@ -60,13 +60,13 @@ static void note_verdict(struct request *request, struct store_attempt *attempt)
 	if (relied_on_may_differ(request))
 		attempt->note = arena_printf(request->mem, NOTE_TOLERATED "%.*s",
 					     STR_ARG(str_cut(decided->tolerated, NAMES_MAX)));
-	else if (problem == PROBLEM_REQUEST_DIFFERS && decided->verdict == CONTRACT_DIFFERS)
+	else if (problem == PROBLEM_REQUEST_DIFFERS && decided->verdict == RETRY_DIFFERS)
 		attempt->note = arena_printf(request->mem, NOTE_DIFFERS "%.*s",
 					     STR_ARG(str_cut(decided->differing, NAMES_MAX)));
 	else if (problem)
 		attempt->note = arena_printf(request->mem, NOTE_REFUSED "%s", slug);
 	if (request->result.has_operation ||
-	    (decided->verdict != CONTRACT_OTHER_CALLER && decided->verdict != CONTRACT_BLOCKED))
+	    (decided->verdict != RETRY_OTHER_CALLER && decided->verdict != RETRY_BLOCKED))
 		return;
 	foreign.note = arena_printf(request->mem, NOTE_FOREIGN "%s", slug);
 	store_note(request->worker->gate->store, &decided->write, &foreign);

@@ -36,7 +36,8 @@ static void write_own(struct buf *out, struct str name, const char *value)
 static bool shows_operation(const struct request *request)
 {
 	return request->result.has_operation &&
-	       !(request->decided.verdict == CONTRACT_WAIT && request->decided.differing.len);
+	       (request->is_maker || !retry_waits(request->decided.verdict) ||
+		!request->decided.differing.len);
 }
 
 static void operation_headers(const struct request *request, struct buf *out)

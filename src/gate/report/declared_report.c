@@ -61,7 +61,7 @@ void declared_report(const struct request *request, const struct report_place *p
 	} else if (rejection_is_result(request)) {
 		report_rejection(request, place, report);
 	} else if (result->is_replay && !request->is_claimed && !request->left_while_waiting &&
-		   request->decided.verdict != CONTRACT_REPORT_END) {
+		   !(request->declared && result->state == STATE_FAILED)) {
 		report_replay(request, item, report);
 	}
 }
@@ -279,7 +279,7 @@ static const char *way_out(const struct request *request)
 {
 	switch (request->is_claimed ? PROBLEM_NONE : request->result.problem.problem) {
 	case PROBLEM_REQUEST_DIFFERS:
-		if (request->decided.verdict != CONTRACT_DIFFERS) /* from what its lookup found */
+		if (request->decided.verdict != RETRY_DIFFERS) /* from what its lookup found */
 			return NULL;
 		return differs_in(request, request->decided.differing,
 				  way_out_of_difference(request));

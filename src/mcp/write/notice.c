@@ -32,7 +32,7 @@ struct str mcp_notice_mark_replay(struct mcp_call *call, struct str result, stru
 	struct str discarded = request->decided.tolerated;
 	struct buf text;
 
-	if (request->decided.verdict != CONTRACT_REPLAY)
+	if (request->decided.verdict != RETRY_REPLAY)
 		return result;
 	if (mcp_notice_is_for_model(call) &&
 	    (discarded.len || (request->declared && request->policy.action->unique.is_per_content &&

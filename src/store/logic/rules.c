@@ -58,6 +58,28 @@ bool claim_may_reuse(const struct store_command *claim, const struct store_opera
 		hash_equal(&claim->operation.fingerprint, &record->fingerprint));
 }
 
+enum write_state record_write_state(const struct store_operation *record, enum approval_stand stand)
+{
+	switch (record->state) {
+	case STATE_AWAITING_APPROVAL:
+		return WRITE_UNAPPROVED;
+	case STATE_QUEUED:
+		return record_is_unsent(record) ? WRITE_UNSENT : WRITE_QUEUED;
+	case STATE_RUNNING:
+		return record->job.accepted_ms ? WRITE_ACCEPTED : WRITE_IN_FLIGHT;
+	case STATE_COMPLETED:
+		return WRITE_SUCCEEDED;
+	case STATE_FAILED:
+		return record_is_forbidden(record) ? WRITE_FORBIDDEN : WRITE_FAILED;
+	case STATE_CANCELLED:
+		if (record->blocks_retries)
+			return WRITE_FORBIDDEN;
+		return stand == APPROVAL_DENIED ? WRITE_DENIED : WRITE_FAILED;
+	default:
+		return WRITE_UNKNOWN;
+	}
+}
+
 bool record_is_dormant(const struct store_operation *record)
 {
 	return record_awaits_retry(record) && !record->was_uncertain &&

@@ -38,6 +38,10 @@ bool claim_may_duplicate(const struct store_command *claim, const struct store_o
 bool claim_changes_credential(const struct store_command *claim,
 			      const struct store_operation *other);
 
+/* Its state for a retry. `stand` counts only if it was cancelled. */
+enum write_state record_write_state(const struct store_operation *record,
+				    enum approval_stand stand);
+
 /* Is it certain that the operation has not executed, and that only a retry would send it? */
 bool record_is_dormant(const struct store_operation *record);
 

@@ -1,4 +1,4 @@
-"""What a retry gets under each kind of key, side by side. src/core/rules/retry.c has the rules."""
+"""What a retry gets under each kind of key, side by side. src/core/rules/declared/retry.c has the rules."""
 import contextlib
 import dataclasses
 import json

@@ -15,6 +15,7 @@ foreach file : [
     'rules/test_downstream_key.c',
     'rules/test_marker_filter.c',
     'rules/test_mask.c',
+    'rules/test_retry.c',
     'rules/test_scan_pager.c',
     'test_access_token.c',
     'test_backoff.c',

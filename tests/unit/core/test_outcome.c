@@ -1,7 +1,4 @@
-/*
- * A status becomes the event the contract says, and a token meets the verdict it says:
- * a conflict before all else, and never "not sent" without certainty.
- */
+/* A status becomes the event the contract says: never "not sent" without certainty. */
 #include "core/outcome.h"
 
 #include <setjmp.h>
@@ -102,53 +99,6 @@ static void test_set_has_what_was_added(void **state)
 	}
 }
 
-/* What a matching fingerprint meets in each state, by (answer recorded, answer kept). */
-struct row {
-	enum operation_state state;
-	bool may_pick_up, has_answer, is_answer_kept;
-	enum verdict expected;
-};
-
-static const struct row rows[] = {
-	{STATE_AWAITING_APPROVAL, false, false, false, VERDICT_AWAITING_APPROVAL},
-	{STATE_AWAITING_APPROVAL, true, false, false, VERDICT_AWAITING_APPROVAL},
-	{STATE_QUEUED, false, false, false, VERDICT_QUEUED},
-	{STATE_QUEUED, true, false, false, VERDICT_PICK_UP},
-	{STATE_RUNNING, false, false, false, VERDICT_RUNNING},
-	{STATE_RUNNING, true, false, false, VERDICT_RUNNING},
-	{STATE_UNKNOWN, false, false, false, VERDICT_UNKNOWN},
-	{STATE_UNKNOWN, true, true, true, VERDICT_UNKNOWN}, /* a kept 500 is no end */
-	{STATE_COMPLETED, false, true, true, VERDICT_REPLAY},
-	{STATE_COMPLETED, true, true, true, VERDICT_REPLAY},
-	{STATE_COMPLETED, false, true, false, VERDICT_NOT_RETAINED},
-	{STATE_COMPLETED, false, false, false, VERDICT_RESOLVED},
-	{STATE_FAILED, false, true, true, VERDICT_REPLAY},
-	{STATE_FAILED, false, true, false, VERDICT_NOT_RETAINED},
-	{STATE_FAILED, false, false, false, VERDICT_RESOLVED},
-	{STATE_CANCELLED, false, false, false, VERDICT_CANCELLED},
-	{STATE_CANCELLED, false, true, true, VERDICT_CANCELLED}, /* a kept 503 is no end */
-};
-
-static void test_recognise(void **state)
-{
-	static const struct hash same = {{1}}, copy = {{1}}, other = {{1, 2}};
-
-	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
-		struct verdict_facts facts = {
-			.stored = &same,
-			.asked = &copy,
-			.state = rows[i].state,
-			.may_pick_up = rows[i].may_pick_up,
-			.has_answer = rows[i].has_answer,
-			.is_answer_kept = rows[i].is_answer_kept,
-		};
-
-		assert_int_equal(outcome_recognise(&facts), rows[i].expected);
-		facts.asked = &other;
-		assert_int_equal(outcome_recognise(&facts), VERDICT_CONFLICT);
-	}
-}
-
 static void test_names(void **state)
 {
 	static const char *const outcomes[] = {
@@ -174,7 +124,6 @@ int main(void)
 		cmocka_unit_test(test_declared_success_may_be_unknown),
 		cmocka_unit_test(test_an_unregistered_status_is_read_as_500),
 		cmocka_unit_test(test_set_has_what_was_added),
-		cmocka_unit_test(test_recognise),
 		cmocka_unit_test(test_names),
 	};
 

@@ -1,8 +1,8 @@
 /*
  * A write with `unique`: the keyed write, with a key that is derived from the request.
  *
- * read.c derives the key and the digests. decide.c turns what a claim found into the facts for
- * contract_decide(), and its verdict into the next step. refusal.c words the refusals.
+ * read.c derives the key and the digests. ../retry/business_key.c compares them with what a claim
+ * found. refusal.c words the refusals.
  */
 #ifndef GATE_DECLARED_H
 #define GATE_DECLARED_H
@@ -29,7 +29,7 @@ struct declared_write {
 	struct declared_key signer_key;
 	bool is_retyped; /* digests cannot tell whether a field of its key differs */
 
-	/* decide.c */
+	/* ../retry/business_key.c */
 	struct store_declared claim;
 	struct str credentials; /* for the next claim */
 	bool has_renewed;	/* a stored request has been offered them */
@@ -60,14 +60,9 @@ enum step declared_read(struct request *request);
 /* Completes request->command. 0, FAIL_MEMORY. */
 int declared_add_to_claim(struct request *request);
 
-/*
- * After a claim's STORE_EXISTS. True: the request is a retry of request->command.operation, and
- * gets what any retry of it gets. False: it goes on with *out_step.
- */
-bool declared_decide(struct request *request, enum step *out_step);
-
-/* Answers with the refusal for request->decided.verdict. */
-enum step declared_refuse(struct request *request, const struct declared_match *match);
+/* RETRY_DIFFERS and RETRY_BLOCKED. */
+enum step declared_refuse_difference(struct request *request, const struct declared_match *match);
+enum step declared_refuse_blocked(struct request *request, const struct declared_hit *hit);
 
 /* The request was waiting for request->command.operation, which has been cancelled. */
 enum step declared_refuse_cancelled(struct request *request);

@@ -145,7 +145,7 @@ static int read_content(struct field_source source, const struct key_definition 
 
 /*
  * Only some wrappers have their directory in a content key, and none did before release 0.9.0. So
- * each also looks under the other form, and decide.c compares the directories.
+ * each also looks under the other form, and a retry compares the directories.
  */
 static int look_under_other_form(struct request *request, struct declared_write *write,
 				 const struct rule_unique *unique, struct declared_request subject)
@@ -369,20 +369,6 @@ static enum step learn_newer(struct request *request)
 			       "this gateway or restart this command with the current file.");
 }
 
-/* A run sent this request and idempotency key under version 1, with another credential. */
-static enum step met_former_credential(struct request *request)
-{
-	const struct sender_comparison other = {SENDER_OTHER_CREDENTIAL, {HEADER_FACT, STR("")}};
-
-	if (!version_1_is_renewal(request, &request->command.operation)) {
-		request->decided = (struct declared_result){CONTRACT_OTHER_CALLER,
-							    request->command.operation.id};
-		return declared_refuse_caller(request, &other);
-	}
-	request->input.caller.evidence.legacy_account = request->command.operation.account;
-	return claim_again(request, 0);
-}
-
 static bool has_sections(struct str digests)
 {
 	return header_digests_flags(digests) & HEADERS_SECTIONS;
@@ -444,8 +430,10 @@ bool earlier_handle_result(struct request *request, enum step *out_step)
 	if (command->result == STORE_OUTDATED) {
 		*out_step = learn_newer(request);
 	} else if (command->result == STORE_CREDENTIAL_CHANGED &&
-		   command->claim.definitions.has_origin) {
-		*out_step = met_former_credential(request);
+		   command->claim.definitions.has_origin &&
+		   version_1_is_renewal(request, &command->operation)) {
+		request->input.caller.evidence.legacy_account = command->operation.account;
+		*out_step = claim_again(request, 0);
 	} else if (command->result == STORE_LEGACY && former_account_of(request).len) {
 		request->account = former_account_of(request);
 		request->input.caller.evidence.legacy_account = STR("");

@@ -26,36 +26,35 @@ static enum step refuse(struct request *request, enum outcome outcome, enum prob
 	return request_problem(request, problem, text_take(detail, request->mem).at);
 }
 
-enum step declared_refuse(struct request *request, const struct declared_match *match)
+enum step declared_refuse_difference(struct request *request, const struct declared_match *match)
+{
+	char id[OPERATION_ID_TEXT + 1];
+	struct buf detail;
+
+	operation_id_write(&request->result.id, id);
+	buf_init(&detail, DETAIL_MAX);
+	explain_difference(request, match, id, &detail);
+	return refuse(request, OUTCOME_CONFLICT, PROBLEM_REQUEST_DIFFERS, &detail);
+}
+
+enum step declared_refuse_blocked(struct request *request, const struct declared_hit *hit)
 {
 	char id[OPERATION_ID_TEXT + 1] = "OPERATION";
+	bool is_denied = hit->write == WRITE_DENIED;
 	struct buf detail;
-	bool is_denied;
 
 	buf_init(&detail, DETAIL_MAX);
 	if (request->result.has_operation)
 		operation_id_write(&request->result.id, id);
-	switch (request->decided.verdict) {
-	case CONTRACT_KEY_REUSED:
-		buf_printf(&detail, "That request had another business key.");
-		return refuse(request, OUTCOME_CONFLICT, PROBLEM_KEY_REUSED, &detail);
-	case CONTRACT_OTHER_CALLER:
-		return declared_refuse_caller(request, &match->sender);
-	case CONTRACT_DIFFERS:
-		explain_difference(request, match, id, &detail);
-		return refuse(request, OUTCOME_CONFLICT, PROBLEM_REQUEST_DIFFERS, &detail);
-	default:
-		is_denied = match->hit->write == WRITE_DENIED;
-		buf_printf(&detail, "It was %s",
-			   is_denied				? "denied by an approver"
-			   : match->hit->record->blocks_retries ? "cancelled with --no-retry"
-								: "resolved with --no-retry");
-		if (request->result.has_operation && match->hit->record->reason.len)
-			buf_printf(&detail, " (%.*s)", STR_ARG(match->hit->record->reason));
-		buf_printf(&detail, ". " FOR_OPERATOR "To allow it again" FREE_KEY, id);
-		return refuse(request, is_denied ? OUTCOME_DENIED : OUTCOME_REFUSED,
-			      is_denied ? PROBLEM_APPROVAL_DENIED : PROBLEM_WRITE_BLOCKED, &detail);
-	}
+	buf_printf(&detail, "It was %s",
+		   is_denied			 ? "denied by an approver"
+		   : hit->record->blocks_retries ? "cancelled with --no-retry"
+						 : "resolved with --no-retry");
+	if (request->result.has_operation && hit->record->reason.len)
+		buf_printf(&detail, " (%.*s)", STR_ARG(hit->record->reason));
+	buf_printf(&detail, ". " FOR_OPERATOR "To allow it again" FREE_KEY, id);
+	return refuse(request, is_denied ? OUTCOME_DENIED : OUTCOME_REFUSED,
+		      is_denied ? PROBLEM_APPROVAL_DENIED : PROBLEM_WRITE_BLOCKED, &detail);
 }
 
 enum step declared_refuse_cancelled(struct request *request)
@@ -267,7 +266,7 @@ static void explain_difference(const struct request *request, const struct decla
 		buf_printf(out, " Add the header to accounts.tenant_headers if it selects a "
 				"tenant, to accounts.credential_headers if it is a credential, or "
 				"to tokens.ignore_headers if it does not change the write.");
-	if (match->hit->write == WRITE_PENDING)
+	if (match->hit->write == WRITE_UNAPPROVED || match->hit->write == WRITE_QUEUED)
 		buf_printf(out,
 			   " To send this request instead, cancel that one: counterfoil op cancel "
 			   "%s --why TEXT",

@@ -1,14 +1,14 @@
-/* What was decided about a write with `unique`, for responses, reports and the log. */
+/* What was decided about a retry, for responses, reports and the log. */
 #ifndef GATE_DECLARED_RESULT_H
 #define GATE_DECLARED_RESULT_H
 
 #include "base/str.h"
 #include "core/operation.h"
-#include "core/rules/declared/contract.h"
+#include "core/rules/declared/retry.h"
 
 /* Of the request's latest claim. Strings live in the request's memory. */
 struct declared_result {
-	enum contract_verdict verdict;
+	enum retry_verdict verdict;
 	struct operation_id write; /* that it met; or zero. Only for operators if it is another's */
 	struct str differing;	   /* names of what differs, as in "amount, header X-Worker" */
 	struct str tolerated;	   /* likewise, of the fields that may_differ covered */
@@ -21,7 +21,7 @@ struct declared_result {
 	struct operation_id follows; /* it is sent after this equal, unknown write; or zero */
 
 	bool is_second_request; /* of its attempt, so `differing` has fields of may_differ */
-	int relation;		/* with CONTRACT_OTHER_CALLER: enum sender_relation */
+	int relation;		/* with RETRY_OTHER_CALLER: enum sender_relation */
 	struct str changed; /* what made it another caller, as in "the header X-Key"; or empty */
 	bool is_changed_cookie;
 };

@@ -349,7 +349,7 @@ static const char *lead_of(const struct request *request, const struct request_r
 
 	switch (problem) {
 	case PROBLEM_REQUEST_DIFFERS:
-		if (request->decided.verdict == CONTRACT_DIFFERS)
+		if (request->decided.verdict == RETRY_DIFFERS)
 			return lead_by_state(request, result->state);
 		return forbid_repeat(request, "This write was already made, with another amount",
 				     STR(""));

@@ -121,7 +121,7 @@ static bool is_refused(const struct request *request, bool is_altered)
 /* A request that has waited for this operation gets its result. */
 static bool is_first_look(const struct request *request)
 {
-	return !request->is_reuse && !request->result.has_operation &&
+	return !request->result.has_operation &&
 	       operation_id_equal(&request->replaces, &(struct operation_id){0});
 }
 

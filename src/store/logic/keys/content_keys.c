@@ -41,13 +41,13 @@ void content_keys_judge(struct ledger *ledger, const struct store_operation *rec
 {
 	int64_t now_ms = gap_lapse_now(ledger, record);
 	int64_t accepted_ms = record->job.accepted_ms;
-	bool has_result = hit->write == WRITE_DONE || (hit->write == WRITE_UNKNOWN && accepted_ms);
+	bool has_result = write_is_done(hit->write) || (hit->write == WRITE_UNKNOWN && accepted_ms);
 
 	if (hit->is_freed || hit->write == WRITE_FAILED || rule->flags & RULE_FOLLOWED)
 		return;
 	if (has_result && record->is_reported && !for_ms(record, rule))
 		hit->is_recent =
-			hit->write == WRITE_DONE &&
+			write_is_done(hit->write) &&
 			now_ms - (accepted_ms ? accepted_ms : record->updated_ms) < REFUSAL_MS;
 	else if (operation_is_open(record->state))
 		hit->holds_key = !record->has_lapsed_key;

@@ -21,12 +21,20 @@ static int find_operation(struct ledger *ledger, const struct store_command *cla
 static int read_hit(struct ledger *ledger, struct store_command *claim, int64_t op,
 		    struct declared_lookup *lookup);
 
+/* An approval, or the success of a job, makes no planned step wrong. */
+static enum write_state state_for_step(enum write_state write)
+{
+	if (write == WRITE_UNAPPROVED)
+		return WRITE_QUEUED;
+	return write == WRITE_ACCEPTED ? WRITE_SUCCEEDED : write;
+}
+
 static int64_t digest_hit(int64_t before, size_t index, const struct declared_hit *hit)
 {
 	const int64_t facts[] = {before,
 				 (int64_t)index,
 				 id_op(&hit->record->id),
-				 hit->write,
+				 state_for_step(hit->write),
 				 hit->record->epoch,
 				 hit->holds_key,
 				 hit->first_content};
@@ -90,27 +98,6 @@ static int find_operation(struct ledger *ledger, const struct store_command *cla
 	unreachable("a lookup is of one of its kinds");
 }
 
-static enum contract_write write_of(const struct store_operation *record, enum approval_stand stand)
-{
-	switch (record->state) {
-	case STATE_AWAITING_APPROVAL:
-	case STATE_QUEUED:
-		return record_is_unsent(record) ? WRITE_UNSENT : WRITE_PENDING;
-	case STATE_RUNNING:
-		return record->job.accepted_ms ? WRITE_DONE : WRITE_IN_FLIGHT;
-	case STATE_COMPLETED:
-		return WRITE_DONE;
-	case STATE_FAILED:
-		return record_is_forbidden(record) ? WRITE_FORBIDDEN : WRITE_FAILED;
-	case STATE_CANCELLED:
-		if (record->blocks_retries)
-			return WRITE_FORBIDDEN;
-		return stand == APPROVAL_DENIED ? WRITE_DENIED : WRITE_FAILED;
-	default:
-		return WRITE_UNKNOWN;
-	}
-}
-
 /* `for` after its outcome, so that a late outcome still reaches a retry. */
 static int64_t key_end_ms(const struct store_operation *record, const struct ledger_rule *rule)
 {
@@ -130,7 +117,7 @@ void declared_keys_retain(struct store_operation *record, const struct ledger_ru
 			  enum approval_stand stand)
 {
 	if (rule->flags & RULE_DECLARED && operation_is_terminal(record->state) &&
-	    write_of(record, stand) != WRITE_FAILED)
+	    record_write_state(record, stand) != WRITE_FAILED)
 		record->expires_ms = MAX(record->expires_ms, key_end_ms(record, rule));
 	else if (rule->flags & RULE_SENT_IN_BACKGROUND && record->state == STATE_FAILED)
 		record->expires_ms = MAX(record->expires_ms, unreported_end_ms(record));
@@ -167,7 +154,7 @@ static int read_standing(struct ledger *ledger, const struct store_operation *re
 	if (r < 0)
 		return r;
 	hit->stand = approval.stand;
-	hit->write = write_of(record, approval.stand);
+	hit->write = record_write_state(record, approval.stand);
 	hit->is_declared = rule.flags & RULE_DECLARED;
 	hit->key = rule.identity;
 	hit->is_unreported =
@@ -181,7 +168,7 @@ static int read_standing(struct ledger *ledger, const struct store_operation *re
 	hit->holds_key = operation_is_open(record->state);
 	end_ms = held_until_ms(record, &rule);
 	if (hit->holds_key || hit->write == WRITE_FAILED ||
-	    (!hit->is_declared && hit->write != WRITE_DONE) ||
+	    (!hit->is_declared && !write_is_done(hit->write)) ||
 	    end_ms <= gap_lapse_now(ledger, record))
 		return 0;
 	r = freed_keys_find(ledger, op, NULL);

@@ -1,126 +1,65 @@
 /*
- * Decides what a write gets, from the writes that its claim found.
+ * Compares a request with the writes that its business key leads to (see retry.h).
  *
  * A verdict that changes the store becomes the step of another claim, which acts only if those
  * writes are unchanged. So a decision is never stale, and the store thread compares no fields.
  */
-#include "gate/flow/declared/declared.h"
+#include "gate/flow/retry/retry.h"
 
 #include "base/err.h"
 #include "core/rules/template.h"
 #include "gate/caller/header_check.h"
-#include "gate/flow/concealment.h"
 #include "gate/flow/declared/delivery.h"
 #include "gate/flow/declared/earlier.h"
-#include "gate/flow/preview.h"
 #include "gate/flow/recognise.h"
 #include "gate/project.h"
 #include "store/blocking.h"
+#include "store/logic/rules.h"
 
 #include <sys/param.h>
 
 static void judge_by_arrival(struct request *request, struct declared_lookup *lookup);
 static int find_match(struct request *request, struct declared_match *out, bool *out_reuses);
-static struct contract_facts facts_of(const struct declared_match *match, bool reuses);
-static bool is_retry_of(const struct declared_match *match);
-static void plan_send(struct request *request, const struct declared_match *match);
+static enum retry_request relation_of(const struct declared_match *match);
+static bool fits_operation(const struct request *request, const struct declared_hit *hit);
 static bool plan_notes(struct request *request, const struct declared_match *match);
-static void meet(struct request *request, const struct declared_hit *hit);
 
-static bool go_to(enum step step, enum step *out_step)
+/* The request queued the write, or that has ended as store_declared.awaited says. */
+static bool compare_own(struct request *request, struct retry *retry, enum step *out_step)
 {
-	*out_step = step;
+	const struct store_declared *claim = &request->declared->claim;
+	const struct store_operation *write =
+		claim->ended ? claim->ended : claim->lookups[0].hit.record;
+
+	retry->facts.request = REQUEST_OWN;
+	retry->facts.write = WRITE_EXPIRED;
+	if (!write)
+		return false;
+	if (!request->is_maker && write->state != STATE_QUEUED && step_check_is_due(request))
+		return go_to(STEP_CHECK, out_step);
+	if (!claim->ended)
+		retry->stand = claim->lookups[0].hit.stand;
+	else if (!record_is_done(write))
+		request->decided = (struct declared_result){.write = write->id};
+	if (claim->ended && write->state == STATE_CANCELLED)
+		retry->facts.conditions |= IF_WITHDRAWN;
+	if (record_is_replaced(write) ||
+	    (write->state == STATE_CANCELLED && str_equal(write->reason, STR(REASON_LAPSED))))
+		retry->facts.conditions |= IF_REPLACED;
+	retry->write = write;
+	retry->facts.write = record_write_state(write, retry->stand);
 	return false;
 }
 
-/* The face quotes the response, which may be an error or a declined confirmation. */
-static enum step refuse_once(struct request *request)
-{
-	request_problem(request, PROBLEM_POSSIBLE_REPEAT, NULL);
-	request->result.outcome = OUTCOME_REFUSED;
-	request->result.problem.lead =
-		"An identical call already returned a result, so this call was not sent. Check "
-		"that result first, and use it if this was a retry. Calling again sends the call, "
-		"and makes a second write if the first made one.";
-	request->result.problem.detail = "Do that only if a second one is wanted, or if the result "
-					 "says that nothing was done.";
-	return STEP_ANSWER;
-}
-
-static bool carry_out(struct request *request, const struct declared_match *match,
-		      enum step *out_step)
-{
-	enum contract_verdict verdict = request->decided.verdict;
-
-	if (verdict == CONTRACT_SEND || verdict == CONTRACT_CONTINUE) {
-		plan_send(request, match);
-		return go_to(STEP_RECLAIM, out_step);
-	}
-	if (verdict == CONTRACT_KEY_REUSED || match->sender.relation != SENDER_SAME)
-		return go_to(declared_refuse(request, match), out_step);
-	if ((verdict == CONTRACT_WAIT && is_retry_of(match)) || verdict == CONTRACT_REPORT_END)
-		request->declared->claim.awaited = request->decided.write;
-	if (request->has_waiter &&
-	    !operation_id_equal(&request->result.id, &request->decided.write))
-		return go_to(STEP_RECLAIM, out_step);
-	if (step_check_is_due(request))
-		return go_to(STEP_CHECK, out_step);
-	if (verdict == CONTRACT_REPORT_END || plan_notes(request, match))
-		return go_to(STEP_CLAIM, out_step);
-	meet(request, match->hit);
-	if (!is_retry_of(match) &&
-	    concealment_is_due(request->policy.settings, request->worker->gate->vault,
-			       match->hit->record, &request->headers, request->mem))
-		concealment_apply(&request->command.operation);
-	if (verdict == CONTRACT_REFUSE_ONCE)
-		return go_to(refuse_once(request), out_step);
-	if (verdict == CONTRACT_DIFFERS && step_find_out_polls_job(request))
-		return go_to(STEP_FIND_OUT, out_step);
-	if (verdict == CONTRACT_BLOCKED || verdict == CONTRACT_DIFFERS)
-		return go_to(declared_refuse(request, match), out_step);
-	return true;
-}
-
-/* The request's write got 401 in the background, or has ended as store_declared.awaited says. */
-static bool meet_end(struct request *request, enum step *out_step)
-{
-	struct store_operation *write = request->declared->claim.ended;
-
-	if (!request->is_maker && write->state != STATE_QUEUED && step_check_is_due(request))
-		return go_to(STEP_CHECK, out_step);
-	if (record_is_done(write)) {
-		request->decided.verdict =
-			write->answer.is_kept ? CONTRACT_REPLAY : CONTRACT_NO_RESPONSE;
-		meet(request, &(struct declared_hit){.record = write, .write = WRITE_DONE});
-		return true;
-	}
-	request->decided = (struct declared_result){CONTRACT_REPORT_END, write->id};
-	meet(request, &(struct declared_hit){.record = write, .write = WRITE_FAILED});
-	if (write->state == STATE_QUEUED)
-		return go_to(request_report_unsent(request), out_step);
-	return write->state == STATE_FAILED || go_to(declared_refuse_cancelled(request), out_step);
-}
-
-bool declared_decide(struct request *request, enum step *out_step)
+/* The next claim only looks, unless the verdict gives it more to do. */
+static void reset_claim(struct request *request)
 {
 	struct store_declared *claim = &request->declared->claim;
-	struct declared_match match = {0};
-	struct contract_facts facts;
-	bool reuses = false;
-	int r;
 
-	if (claim->ended)
-		return meet_end(request, out_step);
-	if (request->is_maker && !claim->lookups[0].hit.record)
-		return go_to(request_problem(request, PROBLEM_KEY_EXPIRED, NULL), out_step);
-	if (request->is_maker) {
-		meet(request, &claim->lookups[0].hit);
-		return true;
-	}
 	request->declared->has_renewed |=
 		request->declared->credentials.len && claim->found == claim->seen;
 	request->declared->credentials = STR("");
-	request->result.has_operation = request->is_reuse = false;
+	request->result.has_operation = false;
 	request->result.outcome = 0;
 	claim->step = DECLARED_LOOK;
 	claim->seen = claim->found;
@@ -128,29 +67,75 @@ bool declared_decide(struct request *request, enum step *out_step)
 	claim->replayed_key = NULL;
 	claim->first_content = 0;
 	claim->lists_target = false;
+}
 
+static void describe_match(struct request *request, struct retry *retry)
+{
+	const struct declared_match *match = &retry->match;
+	const struct declared_hit *hit = match->hit;
+
+	retry->write = hit->record;
+	retry->stand = hit->stand;
+	retry->facts.write = hit->write;
+	retry->facts.request = relation_of(match);
+	retry->facts.conditions =
+		(hit->is_unreported ? IF_UNREPORTED : 0u) | (hit->is_recent ? IF_RECENT : 0u) |
+		(hit->write == WRITE_UNSENT && fits_operation(request, hit) ? IF_CONTINUABLE : 0u);
+	request->decided.write = hit->record->id;
+	request->decided.is_keyed_retry = match->is_keyed_retry;
+	request->decided.is_dropped_repeat =
+		request->declared->claim.is_per_content && request->rules.unique_ms &&
+		write_is_done(hit->write) && hit->record->is_reported && !match->is_keyed_retry;
+	if (match->sender.relation == SENDER_SAME)
+		declared_name_differences(request, match);
+}
+
+bool business_key_compare(struct request *request, struct retry *retry, enum step *out_step)
+{
+	struct store_declared *claim = &request->declared->claim;
+	bool reuses = false;
+	int r;
+
+	retry->facts.key = RETRY_BY_BUSINESS_KEY;
+	if (claim->ended || request->is_maker)
+		return compare_own(request, retry, out_step);
+	reset_claim(request);
 	for (size_t i = 0; i < claim->count; i++)
 		judge_by_arrival(request, &claim->lookups[i]);
-	r = find_match(request, &match, &reuses);
+	r = find_match(request, &retry->match, &reuses);
 	if (r != 0)
 		return go_to(request_problem(request,
 					     r == FAIL_MEMORY ? PROBLEM_OVERLOADED
 							      : PROBLEM_STORE_UNAVAILABLE,
 					     NULL),
 			     out_step);
-	facts = facts_of(&match, reuses);
-	request->decided = (struct declared_result){.verdict = contract_decide(&facts)};
-	if (match.hit) {
-		request->decided.write = match.hit->record->id;
-		request->decided.is_keyed_retry = match.is_keyed_retry;
-		request->decided.is_dropped_repeat =
-			claim->is_per_content && request->rules.unique_ms &&
-			facts.write == WRITE_DONE && match.hit->record->is_reported &&
-			!match.is_keyed_retry;
-	}
-	if (match.hit && !facts.is_other_caller)
-		declared_name_differences(request, &match);
-	return carry_out(request, &match, out_step);
+	request->decided = (struct declared_result){0};
+	if (retry->match.hit)
+		describe_match(request, retry);
+	if (reuses)
+		retry->facts.request = REQUEST_OTHER_WRITE;
+	return false;
+}
+
+bool business_key_prepare(struct request *request, const struct retry *retry, enum step *out_step)
+{
+	enum retry_verdict verdict = request->decided.verdict;
+	enum retry_request relation = retry->facts.request;
+
+	if (verdict == RETRY_SEND || verdict == RETRY_CONTINUE || relation == REQUEST_OWN ||
+	    !retry_may_see_write(relation))
+		return false;
+	if ((retry_waits(verdict) && relation == REQUEST_IDENTICAL) ||
+	    verdict == RETRY_REPORT_FAILURE)
+		request->declared->claim.awaited = request->decided.write;
+	if (request->has_waiter &&
+	    !operation_id_equal(&request->result.id, &request->decided.write))
+		return go_to(STEP_RECLAIM, out_step);
+	if (step_check_is_due(request))
+		return go_to(STEP_CHECK, out_step);
+	if (verdict != RETRY_REPORT_FAILURE && plan_notes(request, &retry->match))
+		return go_to(STEP_CLAIM, out_step);
+	return false;
 }
 
 /* Facts */
@@ -254,7 +239,7 @@ static bool has_client_key(const struct store_declared *claim, const struct stor
 static bool is_live_content_write(const struct declared_hit *hit)
 {
 	return hit->record && hit->record->is_per_content && !hit->is_freed &&
-	       contract_may_happen(hit->write);
+	       write_may_happen(hit->write);
 }
 
 /*
@@ -326,16 +311,14 @@ static int rank_of(const struct declared_hit *hit)
 {
 	if (!hit || !hit->holds_key)
 		return hit && (hit->is_unreported || hit->is_recent);
-	if (contract_may_happen(hit->write) || hit->write == WRITE_FORBIDDEN)
+	if (write_may_happen(hit->write) || hit->write == WRITE_FORBIDDEN)
 		return 3;
 	return hit->write == WRITE_UNSENT ? 2 : 1;
 }
 
 static bool is_retry_of(const struct declared_match *match)
 {
-	const struct contract_facts facts = facts_of(match, false);
-
-	return !facts.is_other_caller && !facts.has_other_fingerprint;
+	return relation_of(match) == REQUEST_IDENTICAL;
 }
 
 /* After a part was removed, each of the key's writes is still found by its own retries. */
@@ -377,7 +360,7 @@ static int find_match(struct request *request, struct declared_match *out, bool 
 		if (match.hit->is_unreported && (!is_retry_of(&match) || request->input.intake))
 			continue;
 		if (match.has_other_key)
-			*out_reuses |= is_by_key && contract_may_happen(match.hit->write);
+			*out_reuses |= is_by_key && write_may_happen(match.hit->write);
 		else if ((!is_by_key || !match.hit->is_declared || match.is_keyed_retry) &&
 			 !match.hit->is_past_hold && is_better(&match, out))
 			*out = match;
@@ -385,21 +368,16 @@ static int find_match(struct request *request, struct declared_match *out, bool 
 	return 0;
 }
 
-static struct contract_facts facts_of(const struct declared_match *match, bool reuses)
+static enum retry_request relation_of(const struct declared_match *match)
 {
 	const struct field_comparison *fields = &match->fields;
+	bool is_changed = fields->changed.count || fields->one_sided.count ||
+			  match->sender.headers.count ||
+			  (fields->tolerated.count && match->is_second_request);
 
-	return (struct contract_facts){
-		.write = match->hit ? match->hit->write : WRITE_NONE,
-		.reuses_idempotency_key = reuses,
-		.is_other_caller = match->sender.relation != SENDER_SAME,
-		.has_other_fingerprint = fields->changed.count || fields->one_sided.count ||
-					 match->sender.headers.count ||
-					 (fields->tolerated.count && match->is_second_request),
-		.is_unreported = match->hit && match->hit->is_unreported,
-		.has_response = match->hit && match->hit->record->answer.is_kept,
-		.may_have_timed_out = match->hit && match->hit->is_recent,
-	};
+	if (match->sender.relation != SENDER_SAME)
+		return is_changed ? REQUEST_UNRELATED : REQUEST_OTHER_CALLER;
+	return is_changed ? REQUEST_CHANGED : REQUEST_IDENTICAL;
 }
 
 /* Steps */
@@ -458,12 +436,12 @@ static struct operation_id find_followed(const struct request *request)
 	return found ? found->id : (struct operation_id){0};
 }
 
-static void plan_send(struct request *request, const struct declared_match *match)
+void business_key_plan_send(struct request *request, const struct declared_match *match)
 {
 	struct store_declared *claim = &request->declared->claim;
 	const struct store_operation *keyed = found_by(claim, LOOKUP_IDEMPOTENCY_KEY);
 
-	if (request->decided.verdict == CONTRACT_CONTINUE && fits_operation(request, match->hit)) {
+	if (request->decided.verdict == RETRY_CONTINUE) {
 		(void)plan_notes(request, match);
 		claim->step = DECLARED_CONTINUE;
 		request->declared->credentials = request->input.caller.credential_lines;
@@ -485,35 +463,22 @@ static bool plan_notes(struct request *request, const struct declared_match *mat
 {
 	struct declared_write *own = request->declared;
 	const struct store_operation *write = match->hit->record;
-	enum contract_verdict verdict = request->decided.verdict;
+	enum retry_verdict verdict = request->decided.verdict;
 	struct store_declared *claim = &own->claim;
-	bool is_result = verdict == CONTRACT_REPLAY || verdict == CONTRACT_NO_RESPONSE;
+	bool is_result = write_is_done(match->hit->write) && is_retry_of(match) &&
+			 verdict != RETRY_POSSIBLE_REPEAT;
 
 	claim->target = write->id;
 	claim->known = write->state == STATE_COMPLETED && write->answer.is_kept ? write : NULL;
-	if ((is_result || verdict == CONTRACT_CONTINUE) && claim->token.len &&
+	if ((is_result || verdict == RETRY_CONTINUE) && claim->token.len &&
 	    !has_client_key(claim, write))
 		claim->replayed_key = &own->replayed_key;
 	if (claim->attempt && match->sender.is_other_attempt && !match->hit->first_content)
 		claim->first_content = own->content;
-	if ((is_result || verdict == CONTRACT_WAIT) && operation_is_open(write->state) &&
+	if ((is_result || retry_waits(verdict)) && operation_is_open(write->state) &&
 	    !own->has_renewed)
 		own->credentials = request->input.caller.credential_lines;
-	claim->lists_target = verdict == CONTRACT_WAIT && record_is_superseded(write);
+	claim->lists_target = retry_waits(verdict) && record_is_superseded(write);
 	return claim->replayed_key || claim->first_content || claim->lists_target ||
 	       own->credentials.len;
-}
-
-/* Leaves the command as if the claim had found this operation by its idempotency key. */
-static void meet(struct request *request, const struct declared_hit *hit)
-{
-	struct store_command *command = &request->command;
-
-	command->operation = *hit->record;
-	command->approval = (struct store_approval){.stand = hit->stand};
-	command->claim.lacks_preview = hit->write == WRITE_UNKNOWN && !request->has_looked;
-	request_preview_retry(request);
-	request->is_reuse = !request->is_maker && request->declared->claim.token.len &&
-			    !str_equal(request->token, hit->record->token);
-	request_take_operation(request);
 }
