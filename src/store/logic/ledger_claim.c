@@ -17,7 +17,7 @@
 #include "store/logic/keys/definitions.h"
 #include "store/logic/keys/forwarded_keys.h"
 #include "store/logic/keys/freed_keys.h"
-#include "store/logic/keys/gap.h"
+#include "store/logic/keys/lookup.h"
 #include "store/logic/keys/probed_keys.h"
 #include "store/logic/keys/superseded.h"
 #include "store/logic/pending/caps.h"
@@ -26,18 +26,51 @@
 #include "store/logic/pending/unsent.h"
 #include "store/logic/rules.h"
 #include "store/logic/sharing.h"
-#include "store/logic/task_access.h"
 
+static int look_at_keyed(struct ledger *ledger, struct store_command *command,
+			 struct store_operation *record, bool *out_changes);
+static int look_at_declared(struct ledger *ledger, struct store_command *command,
+			    struct store_operation *target, bool *out_changes);
+static int look_for_twin(struct ledger *ledger, struct store_command *command, bool *out_changes);
+static int send_declared(struct ledger *ledger, struct store_command *command,
+			 const struct claim_step *next);
 static int claim_new(struct ledger *ledger, struct store_command *command, int64_t now_ms);
 static int claim_pick_up(struct ledger *ledger, struct store_command *command,
 			 struct store_operation *record, int64_t now_ms);
-static int claim_taken(struct ledger *ledger, struct store_command *command,
-		       struct store_operation *record);
-static int find_way(struct ledger *ledger, struct store_command *command, enum claim_way *out_way,
-		    struct store_operation **out_record);
-static int claim_declared(struct ledger *ledger, struct store_command *command, bool only_look,
-			  bool *out_changes);
-static int look_for_twin(struct ledger *ledger, struct store_command *command, bool *out_changes);
+
+/*
+ * `only_look`: outside of a transaction; *out_changes says that one is needed, and then
+ * nothing has been answered.
+ */
+int ledger_claim(struct ledger *ledger, struct store_command *command, bool only_look,
+		 bool *out_changes)
+{
+	bool *changes = only_look ? out_changes : NULL;
+	struct claim_step next;
+	int r;
+
+	*out_changes = false;
+	r = lookup_claim(ledger, command, changes, &next);
+	if (r != 0)
+		return r;
+	if (next.step == DECLARED_LOOK)
+		return command->claim.declared
+			       ? look_at_declared(ledger, command, next.target, changes)
+			       : look_at_keyed(ledger, command, next.target, changes);
+	if (engine_is_held(&ledger->engine))
+		return STORE_HELD;
+	*out_changes = true;
+	if (only_look)
+		return next.step == DECLARED_SEND ? look_for_twin(ledger, command, out_changes) : 0;
+	r = definitions_check(ledger, command);
+	if (r != 0)
+		return r;
+	if (command->claim.declared)
+		return send_declared(ledger, command, &next);
+	return next.step == DECLARED_SEND
+		       ? claim_new(ledger, command, ledger->now_ms)
+		       : claim_pick_up(ledger, command, next.target, ledger->now_ms);
+}
 
 /* The retry gets the write's result, or is held by it, and may bring it a renewed credential. */
 static int note_retry(struct ledger *ledger, struct store_command *command,
@@ -56,119 +89,68 @@ static int note_retry(struct ledger *ledger, struct store_command *command,
 		       : ledger_renew_credentials(ledger, command, record, out_changes);
 }
 
-/*
- * `only_look`: outside of a transaction; *out_changes says that one is needed, and then
- * nothing has been answered.
- */
-int ledger_claim(struct ledger *ledger, struct store_command *command, bool only_look,
-		 bool *out_changes)
+static int look_at_keyed(struct ledger *ledger, struct store_command *command,
+			 struct store_operation *record, bool *out_changes)
 {
-	int64_t now_ms = ledger->now_ms;
-	struct store_operation *record = NULL;
-	enum claim_way way;
-	int r;
+	bool is_repeat = claim_repeats(command, record);
+	int r = ledger_count_attempts(ledger, record);
 
-	if (command->claim.declared)
-		return claim_declared(ledger, command, only_look, out_changes);
-	r = find_way(ledger, command, &way, &record);
-	if (r != 0)
-		return r;
-	r = way == CLAIM_PICKS_UP ? task_access_is_denied(ledger, command, record) : 0;
+	/* The status of a failure decides whether another request may take over a client's key. */
+	if (r == 0)
+		r = is_repeat ? ledger_read_answer(ledger, command->mem, record)
+			      : ledger_read_status(ledger, record);
+	if (r == 0)
+		r = ledger_read_corrected(ledger, command, record);
+	if (r == 0)
+		r = ledger_tell_approval(ledger, record, command);
 	if (r < 0)
 		return r;
-	if (r > 0)
-		way = CLAIM_IS_TAKEN;
-	if (way == CLAIM_IS_NEW && command->claim.needs_key && !command->claim.is_correction)
-		return STORE_KEY_FREE;
-	*out_changes = way == CLAIM_IS_NEW || way == CLAIM_PICKS_UP;
-	if (*out_changes && engine_is_held(&ledger->engine)) {
-		*out_changes = false;
-		return STORE_HELD;
-	}
-	if (only_look && *out_changes)
-		return way == CLAIM_IS_NEW ? look_for_twin(ledger, command, out_changes) : 0;
-	r = *out_changes ? definitions_check(ledger, command) : 0;
-	if (r != 0)
-		return r;
-	switch (way) {
-	case CLAIM_IS_NEW:
-		return claim_new(ledger, command, now_ms);
-	case CLAIM_PICKS_UP:
-		return claim_pick_up(ledger, command, record, now_ms);
-	case CLAIM_IS_EXPIRED:
-		return STORE_EXPIRED;
-	case CLAIM_IS_TAKEN:
-		r = claim_taken(ledger, command, record);
-		if (r == STORE_EXISTS && claim_repeats(command, record))
-			r = note_retry(ledger, command, record, only_look ? out_changes : NULL);
-		return r < 0 ? r : STORE_EXISTS;
-	}
-	unreachable("a claim goes one of four ways");
+	command->record = record;
+	r = is_repeat ? note_retry(ledger, command, record, out_changes) : 0;
+	return r < 0 ? r : STORE_EXISTS;
 }
 
-/* A write may be stored under a newer definition, and would then pass for another business key. */
-static int find_writes(struct ledger *ledger, struct store_command *command)
-{
-	int r = declared_keys_find(ledger, command);
-
-	if (r != STORE_EXISTS || command->claim.declared->lookups[0].kind == LOOKUP_OWN)
-		return r;
-	r = definitions_find_newer(ledger, command, false);
-	return r != 0 ? r : STORE_EXISTS;
-}
-
-/* See store/declared.h. An unsent operation is cancelled first, so that its budget is free. */
-static int claim_declared(struct ledger *ledger, struct store_command *command, bool only_look,
-			  bool *out_changes)
+static int look_at_declared(struct ledger *ledger, struct store_command *command,
+			    struct store_operation *target, bool *out_changes)
 {
 	const struct store_declared *declared = command->claim.declared;
 	bool has_notes =
 		declared->replayed_key || declared->first_content || declared->lists_target;
-	struct store_operation *target;
-	int r;
+	int r = 0;
 
-	*out_changes = false;
-	r = reported_find_ended(ledger, command, only_look ? out_changes : NULL);
-	if (r == 0)
-		r = find_writes(ledger, command);
-	if (r != 0)
-		return r;
-	target = declared_keys_target(command);
-	if (declared->step != DECLARED_LOOK && engine_is_held(&ledger->engine))
-		return STORE_HELD;
-	*out_changes = has_notes || declared->step != DECLARED_LOOK;
-	if (only_look && *out_changes)
+	if (out_changes && has_notes) {
+		*out_changes = true;
 		return 0;
-	r = declared->step == DECLARED_LOOK ? 0 : definitions_check(ledger, command);
-	if (r == 0 && declared->step != DECLARED_LOOK)
-		r = freed_keys_pass_on(ledger, command);
+	}
+	if (target)
+		r = ledger_renew_credentials(ledger, command, target, out_changes);
+	if (r == 0 && target && declared->lists_target)
+		r = superseded_unmark(ledger, target);
+	if (r == 0 && target && has_notes)
+		r = declared_keys_note(ledger, command, target);
+	if (r == 0 && has_notes)
+		r = lookup_refresh(ledger, command);
+	return r < 0 ? r : STORE_EXISTS;
+}
+
+/* See store/declared.h. An unsent operation is cancelled first, so that its budget is free. */
+static int send_declared(struct ledger *ledger, struct store_command *command,
+			 const struct claim_step *next)
+{
+	int r = freed_keys_pass_on(ledger, command);
+
 	if (r != 0)
 		return r;
-	switch (declared->step) {
-	case DECLARED_SEND:
-		if (target && command->claim.must_not_send)
-			return STORE_PAUSED;
-		r = target ? declared_keys_cancel(ledger, command, target) : 0;
+	if (next->step == DECLARED_CONTINUE) {
+		r = claim_pick_up(ledger, command, next->target, ledger->now_ms);
+	} else if (next->target && command->claim.must_not_send) {
+		return STORE_PAUSED;
+	} else {
+		r = next->target ? declared_keys_cancel(ledger, command, next->target) : 0;
 		r = r == 0 ? claim_new(ledger, command, ledger->now_ms) : r;
 		r = r == 0 ? content_keys_begin(ledger, command) : r;
 		r = r == 0 ? superseded_link(ledger, command) : r;
 		r = r == 0 ? unfinished_supersede(ledger, command) : r;
-		break;
-	case DECLARED_CONTINUE:
-		require(target != NULL);
-		r = claim_pick_up(ledger, command, target, ledger->now_ms);
-		break;
-	case DECLARED_LOOK:
-		if (target)
-			r = ledger_renew_credentials(ledger, command, target,
-						     only_look ? out_changes : NULL);
-		if (r == 0 && target && declared->lists_target)
-			r = superseded_unmark(ledger, target);
-		if (r == 0 && target && has_notes)
-			r = declared_keys_note(ledger, command, target);
-		if (r == 0 && has_notes)
-			r = declared_keys_find(ledger, command);
-		return r < 0 ? r : STORE_EXISTS;
 	}
 	return r == 0 ? declared_keys_note(ledger, command, command->record) : r;
 }
@@ -184,51 +166,6 @@ static int look_for_twin(struct ledger *ledger, struct store_command *command, b
 	r = ledger_judge_identity(ledger, command, &unused);
 	*out_changes = r == 0 || r == STORE_FOREIGN; /* a changed credential is reported first */
 	return r;
-}
-
-/* What the claim meets in the operation or tombstone `op`. */
-static int way_at(struct ledger *ledger, struct store_command *command, int64_t op,
-		  enum claim_way *out_way, struct store_operation **out_record)
-{
-	int64_t until_ms = INT64_MIN;
-	int r;
-
-	r = ledger_read(ledger, op, command->mem, out_record);
-	if (r < 0)
-		return r;
-	if (r == 0) {
-		*out_way = claim_corrects(command, *out_record)
-				   ? CLAIM_IS_NEW
-				   : claim_way(command, *out_record,
-					       gap_lapse_now(ledger, *out_record));
-		return 0;
-	}
-	r = ledger->rows->tombstone_get(ledger, op, &until_ms);
-	*out_way = claim_way_tombstone(command, until_ms, gap_lapse_now(ledger, NULL));
-	return r < 0 ? r : 0;
-}
-
-static int find_way(struct ledger *ledger, struct store_command *command, enum claim_way *out_way,
-		    struct store_operation **out_record)
-{
-	int64_t op;
-	int r;
-
-	*out_record = NULL;
-	r = ledger->rows->find_token(ledger, command->operation.account, command->operation.token,
-				     &op);
-	if (r == STORE_ABSENT && command->claim.former_token.len)
-		r = ledger->rows->find_token(ledger, command->operation.account,
-					     command->claim.former_token, &op);
-	*out_way = CLAIM_IS_NEW;
-	if (r != STORE_ABSENT)
-		return r == 0 ? way_at(ledger, command, op, out_way, out_record) : r;
-	r = ledger_find_legacy(ledger, command, command->operation.token, &op);
-	if (r == 0)
-		r = way_at(ledger, command, op, out_way, out_record);
-	if (r < 0)
-		return r;
-	return *out_way == CLAIM_IS_NEW ? 0 : STORE_LEGACY;
 }
 
 /* 0: a retry may go on; STORE_RETRY_REFUSED; FAIL_MEMORY; failures of the ledger. */
@@ -467,16 +404,14 @@ static int judge_retry(struct ledger *ledger, struct store_command *command,
 static int claim_pick_up(struct ledger *ledger, struct store_command *command,
 			 struct store_operation *record, int64_t now_ms)
 {
-	enum operation_state before = record->state, next;
 	struct ledger_lock lock = {0};
 	bool is_repeated, queues = false;
 	struct ledger_rule rule;
-	int64_t op = id_op(&record->id);
+	int64_t op;
 	int r;
 
-	if (operation_move(before, before == STATE_UNKNOWN ? EVENT_RESENT : EVENT_PICKED_UP,
-			   &next) != 0)
-		return claim_taken(ledger, command, record);
+	require(record && record_is_unsent(record));
+	op = id_op(&record->id);
 	key_sharing_begin(command, record);
 	r = ledger_read_rule(ledger, op, &rule);
 	if (r >= 0)
@@ -487,7 +422,7 @@ static int claim_pick_up(struct ledger *ledger, struct store_command *command,
 		r = judge_retry(ledger, command, record, &rule, &lock, &queues);
 	if (r != 0)
 		return r;
-	if (command->claim.must_not_send && before != STATE_UNKNOWN)
+	if (command->claim.must_not_send)
 		return STORE_PAUSED;
 	if (queues)
 		return claim_resume(ledger, command, record, &rule);
@@ -497,9 +432,9 @@ static int claim_pick_up(struct ledger *ledger, struct store_command *command,
 	record_send(record, ledger->engine.doubts, now_ms);
 	ledger_own(ledger, record);
 	r = ledger_update(ledger, record);
-	if (r == 0 && before == STATE_QUEUED)
+	if (r == 0)
 		r = leave_task(ledger, record);
-	if (r == 0 && before == STATE_QUEUED)
+	if (r == 0)
 		r = unsent_begin_attempt(ledger, record, &rule, ACTOR_CALLER);
 	if (r == 0 && lock.key)
 		r = ledger_take_lock(ledger, &lock, op, now_ms, &command->fence);
@@ -512,32 +447,12 @@ static int claim_pick_up(struct ledger *ledger, struct store_command *command,
 	if (r == 0)
 		r = begin_attempt(ledger, command, record);
 	if (r == 0)
-		r = ledger_say_claim(ledger, command, record, before);
+		r = ledger_say_claim(ledger, command, record, STATE_QUEUED);
 	if (r < 0)
 		return r;
-	ledger->counts[before]--;
+	ledger->counts[STATE_QUEUED]--;
 	ledger->counts[record->state]++;
 	command->record = record;
 	command->claim.did_pick_up = true;
 	return 0;
-}
-
-static int claim_taken(struct ledger *ledger, struct store_command *command,
-		       struct store_operation *record)
-{
-	int r = ledger_count_attempts(ledger, record);
-
-	/* The status of a failure decides whether another request may take over a client's key. */
-	if (r == 0)
-		r = claim_repeats(command, record)
-			    ? ledger_read_answer(ledger, command->mem, record)
-			    : ledger_read_status(ledger, record);
-	if (r == 0)
-		r = ledger_read_corrected(ledger, command, record);
-	if (r == 0)
-		r = ledger_tell_approval(ledger, record, command);
-	if (r < 0)
-		return r;
-	command->record = record;
-	return STORE_EXISTS;
 }

@@ -11,6 +11,7 @@ sources += files(
   'keys/freed_keys.c',
   'keys/gap.c',
   'keys/listed_keys.c',
+  'keys/lookup.c',
   'keys/old_keys.c',
   'keys/origin.c',
   'keys/probed_keys.c',

@@ -4,37 +4,8 @@
 #include "core/outcome.h"
 #include "core/rules/downstream_key.h"
 
-/* Do people have to be asked of it, whoever asks? What was let in before they had is not sent so.
- */
-static bool must_be_asked(const struct store_command *claim)
-{
-	return claim->approval.needed && !claim->approval.unless_known;
-}
-
-enum claim_way claim_way(const struct store_command *claim, const struct store_operation *record,
-			 int64_t now_ms)
-{
-	if (operation_is_terminal(record->state) && record->expires_ms <= now_ms)
-		return claim_way_tombstone(
-			claim, time_add(record->expires_ms, claim->claim.tombstone_ms), now_ms);
-	if (claim_may_retry(record) && operation_id_equal(&record->id, &claim->claim.replaces))
-		return CLAIM_IS_NEW;
-	if (record_is_suspended(record) && claim->claim.may_pick_up &&
-	    (record->is_asked || !must_be_asked(claim)) && claim_repeats(claim, record))
-		return CLAIM_PICKS_UP;
-	if (record->state == STATE_QUEUED && claim->claim.may_pick_up && !must_be_asked(claim) &&
-	    !record->is_dispatched && claim_repeats(claim, record))
-		return CLAIM_PICKS_UP;
-	return CLAIM_IS_TAKEN;
-}
-
-enum claim_way claim_way_tombstone(const struct store_command *claim, int64_t until_ms,
-				   int64_t now_ms)
-{
-	return claim->claim.tombstone_ms > 0 && until_ms > now_ms ? CLAIM_IS_EXPIRED : CLAIM_IS_NEW;
-}
-
-bool claim_has_tenant(const struct store_command *claim, const struct store_operation *record)
+static bool claim_has_tenant(const struct store_command *claim,
+			     const struct store_operation *record)
 {
 	return !record->tenant || record->tenant == claim->operation.tenant;
 }

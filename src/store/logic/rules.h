@@ -6,24 +6,6 @@
 
 #include "store/store.h"
 
-enum claim_way {
-	CLAIM_IS_NEW,	  /* nobody has the token: make an operation, if its rules let it */
-	CLAIM_IS_TAKEN,	  /* STORE_EXISTS */
-	CLAIM_IS_EXPIRED, /* STORE_EXPIRED */
-	CLAIM_PICKS_UP,	  /* it was queued, for whoever sends it, and is now ours */
-};
-
-/* What `claim` meets in the record of its token, as of `now_ms`. */
-enum claim_way claim_way(const struct store_command *claim, const struct store_operation *record,
-			 int64_t now_ms);
-
-/* The same where only the tombstone, good until `until_ms`, is left. */
-enum claim_way claim_way_tombstone(const struct store_command *claim, int64_t until_ms,
-				   int64_t now_ms);
-
-/* Do the record and the claim select the same tenant? Older records match any. */
-bool claim_has_tenant(const struct store_command *claim, const struct store_operation *record);
-
 /* Is the claim the very request that the record stands for? */
 bool claim_repeats(const struct store_command *claim, const struct store_operation *record);
 

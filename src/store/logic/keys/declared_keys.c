@@ -1,5 +1,5 @@
 /*
- * Finds and keeps the writes that have version 2 business keys (see declared_keys.h).
+ * Says how long a write has its business key, and notes its retries (see declared_keys.h).
  *
  * A key is the identity in its operation's rule row, so a first write appends rows and adds no
  * alias. Only a signed one does, or a later request with another idempotency key or attempt.
@@ -11,92 +11,8 @@
 #include "store/logic/keys/freed_keys.h"
 #include "store/logic/keys/gap.h"
 #include "store/logic/pending/reported.h"
-#include "store/logic/stored_v1/earlier_keys.h"
-#include "store/logic/task_access.h"
 
 #include <sys/param.h>
-
-static int find_operation(struct ledger *ledger, const struct store_command *claim,
-			  struct declared_lookup *lookup, int64_t *out_op);
-static int read_hit(struct ledger *ledger, struct store_command *claim, int64_t op,
-		    struct declared_lookup *lookup);
-
-/* An approval, or the success of a job, makes no planned step wrong. */
-static enum write_state state_for_step(enum write_state write)
-{
-	if (write == WRITE_UNAPPROVED)
-		return WRITE_QUEUED;
-	return write == WRITE_ACCEPTED ? WRITE_SUCCEEDED : write;
-}
-
-static int64_t digest_hit(int64_t before, size_t index, const struct declared_hit *hit)
-{
-	const int64_t facts[] = {before,
-				 (int64_t)index,
-				 id_op(&hit->record->id),
-				 state_for_step(hit->write),
-				 hit->record->epoch,
-				 hit->holds_key,
-				 hit->first_content};
-
-	return hash_to_int(str_of((const char *)facts, sizeof(facts)));
-}
-
-static struct declared_arrival arrival_at(const struct declared_hit *hit)
-{
-	if (!hit->record)
-		return (struct declared_arrival){.is_set = true};
-	return (struct declared_arrival){true, hit->record->id, hit->holds_key,
-					 hit->record->was_repeat_refused};
-}
-
-int declared_keys_find(struct ledger *ledger, struct store_command *claim)
-{
-	struct store_declared *declared = claim->claim.declared;
-
-	declared->found = 0;
-	for (size_t i = 0; i < declared->count; i++) {
-		struct declared_lookup *lookup = &declared->lookups[i];
-		int64_t op = 0;
-		int r = find_operation(ledger, claim, lookup, &op);
-
-		if (r == STORE_ABSENT && lookup->kind == LOOKUP_IDEMPOTENCY_KEY)
-			r = ledger_find_legacy(ledger, claim, declared->token, &op);
-		lookup->hit = (struct declared_hit){0};
-		if (r == 0 && op)
-			r = read_hit(ledger, claim, op, lookup);
-		if (r < 0)
-			return r;
-		if (!lookup->arrival.is_set)
-			lookup->arrival = arrival_at(&lookup->hit);
-		if (lookup->hit.record)
-			declared->found = digest_hit(declared->found, i, &lookup->hit);
-	}
-	return declared->found == declared->seen ? 0 : STORE_EXISTS;
-}
-
-static int find_operation(struct ledger *ledger, const struct store_command *claim,
-			  struct declared_lookup *lookup, int64_t *out_op)
-{
-	switch (lookup->kind) {
-	case LOOKUP_BUSINESS_KEY:
-		return ledger->rows->find_hash(ledger, KIND_IDENTITY, &lookup->hash, out_op);
-	case LOOKUP_IDEMPOTENCY_KEY:
-		return ledger->rows->find_token(ledger, claim->operation.account,
-						claim->claim.declared->token, out_op);
-	case LOOKUP_REPLAYED_KEY:
-	case LOOKUP_SIGNER_KEY:
-		return alias_read(ledger, alias_replayed_key(&lookup->hash, out_op));
-	case LOOKUP_PLAIN_KEY:
-	case LOOKUP_FORMER_KEY:
-	case LOOKUP_NAMED_KEY:
-		return earlier_keys_find(ledger, claim, lookup, out_op);
-	case LOOKUP_OWN:
-		*out_op = id_op(&claim->claim.declared->target);
-		return 0;
-	}
-	unreachable("a lookup is of one of its kinds");
-}
 
 /* `for` after its outcome, so that a late outcome still reaches a retry. */
 static int64_t key_end_ms(const struct store_operation *record, const struct ledger_rule *rule)
@@ -138,8 +54,8 @@ static int64_t held_until_ms(const struct store_operation *record, const struct 
 }
 
 /* Without a business key, a write holds its idempotency key while it is retained. */
-static int read_standing(struct ledger *ledger, const struct store_operation *record,
-			 struct declared_hit *hit)
+int declared_keys_read_standing(struct ledger *ledger, const struct store_operation *record,
+				struct declared_hit *hit)
 {
 	struct store_approval approval = {0};
 	int64_t op = id_op(&record->id), end_ms;
@@ -179,7 +95,7 @@ static int read_standing(struct ledger *ledger, const struct store_operation *re
 int declared_keys_holds(struct ledger *ledger, const struct store_operation *record)
 {
 	struct declared_hit hit = {0};
-	int r = read_standing(ledger, record, &hit);
+	int r = declared_keys_read_standing(ledger, record, &hit);
 
 	return r < 0 ? r : hit.holds_key;
 }
@@ -194,67 +110,9 @@ int declared_keys_read_end(struct ledger *ledger, const struct store_operation *
 		return content_keys_read_open_end(ledger, record, rule, out_ms);
 	if (rule->flags & RULE_DECLARED &&
 	    (record->state == STATE_FAILED || record->state == STATE_CANCELLED))
-		r = read_standing(ledger, record, &hit);
+		r = declared_keys_read_standing(ledger, record, &hit);
 	*out_ms = hit.write == WRITE_FAILED ? record->updated_ms : key_end_ms(record, rule);
 	return r;
-}
-
-static int read_details(struct ledger *ledger, struct store_command *claim,
-			struct declared_hit *hit)
-{
-	const struct store_declared *declared = claim->claim.declared;
-	struct first_request first = {0};
-	int r = task_access_is_denied(ledger, claim, hit->record);
-
-	hit->is_other_task = r > 0;
-	if (r >= 0 && declared->attempt)
-		r = alias_read(ledger, alias_first_request(id_op(&hit->record->id),
-							   declared->attempt, &first));
-	hit->first_content = first.content;
-	if (r >= 0)
-		r = ledger_count_attempts(ledger, hit->record);
-	if (r < 0)
-		return r;
-	if (!declared->known || !operation_id_equal(&declared->known->id, &hit->record->id))
-		return ledger_read_answer(ledger, claim->mem, hit->record);
-	hit->record->answer = declared->known->answer;
-	return 0;
-}
-
-static int read_hit(struct ledger *ledger, struct store_command *claim, int64_t op,
-		    struct declared_lookup *lookup)
-{
-	struct declared_hit *hit = &lookup->hit;
-	int r;
-
-	for (const struct declared_lookup *at = claim->claim.declared->lookups; at < lookup; at++) {
-		if (at->hit.record && id_op(&at->hit.record->id) == op) {
-			*hit = at->hit;
-			return 0;
-		}
-	}
-	r = ledger_read(ledger, op, claim->mem, &hit->record);
-	if (r == 0)
-		r = read_standing(ledger, hit->record, hit);
-	if (r == 0)
-		content_keys_judge_hold(ledger, claim->claim.declared, hit);
-	if (r != 0 || (lookup->kind != LOOKUP_OWN && !hit->holds_key && !hit->is_unreported &&
-		       !hit->record->is_per_content))
-		return r;
-	return read_details(ledger, claim, hit);
-}
-
-struct store_operation *declared_keys_target(const struct store_command *claim)
-{
-	const struct store_declared *declared = claim->claim.declared;
-
-	for (size_t i = 0; i < declared->count; i++) {
-		struct store_operation *record = declared->lookups[i].hit.record;
-
-		if (record && operation_id_equal(&record->id, &declared->target))
-			return record;
-	}
-	return NULL;
 }
 
 int declared_keys_note(struct ledger *ledger, const struct store_command *claim,

@@ -4,11 +4,9 @@
 
 #include "store/logic/ledger.h"
 
-/* Fills the hits. 0: they are as the claim has seen them; STORE_EXISTS: not; a failure. */
-int declared_keys_find(struct ledger *ledger, struct store_command *claim);
-
-/* The hit that the claim's step concerns; or NULL. */
-struct store_operation *declared_keys_target(const struct store_command *claim);
+/* Fills what the hit says about its record's state and key. 0, or a failure. */
+int declared_keys_read_standing(struct ledger *ledger, const struct store_operation *record,
+				struct declared_hit *hit);
 
 /* Stores the claim's replayed key and first content with this operation. 0, or a failure. */
 int declared_keys_note(struct ledger *ledger, const struct store_command *claim,
