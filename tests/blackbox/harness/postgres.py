@@ -119,7 +119,8 @@ def with_config(arguments):
     if not is_offline or '--config' in words:
         return words
     (file := data.with_suffix('.store.yaml')).write_text(json.dumps({
-        'data': str(data), 'upstreams': {'default': {'url': 'http://127.0.0.1:1'}}, **store_settings(data)}))
+        'version': 2, 'data': str(data), 'upstreams': {'default': {'url': 'http://127.0.0.1:1'}},
+        **store_settings(data)}))
     if '--data' in words:
         words = [word for word in words if word not in ('--data', str(data))]
     return [*words, '--config', file]
