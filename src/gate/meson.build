@@ -16,6 +16,7 @@ sources += files(
   'reads.c',
   'resource_limits.c',
   'restore_hold.c',
+  'search_terms.c',
   'station.c',
   'task_headers.c',
   'tool_lists.c',
@@ -25,13 +26,14 @@ sources += files(
   'well_known.c')
 
 subdir('stored_v1')
-subdir('view')
 subdir('credential')
 subdir('caller')
+subdir('upstream')
+subdir('next')
+subdir('view')
 subdir('approval')
 subdir('preview')
 subdir('notify')
-subdir('upstream')
 subdir('background')
 subdir('flow')
 subdir('report')

@@ -9,7 +9,7 @@
  * CPU is the whole process's: the store's thread and the loop that feeds it.
  */
 #include "base/env.h"
-#include "gate/view/search_terms.h"
+#include "gate/search_terms.h"
 #include "store/declared.h"
 #include "store/store.h"
 

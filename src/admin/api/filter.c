@@ -8,8 +8,8 @@
 #include "gate/background_send.h"
 #include "gate/project.h"
 #include "gate/query.h"
+#include "gate/search_terms.h"
 #include "gate/upstream/transport.h"
-#include "gate/view/search_terms.h"
 
 /* Of several parts: their values in declared order, separated by commas or as a JSON array. */
 static bool split_parts(struct str text, const struct json_value *array, struct business_key *key)

@@ -10,9 +10,9 @@
 #include "core/rules/recovery_record.h"
 #include "core/rules/template.h"
 #include "gate/background/plan.h"
+#include "gate/search_terms.h"
 #include "gate/upstream/ask.h"
 #include "gate/upstream/key_values.h"
-#include "gate/view/search_terms.h"
 
 #define BY_HAND "use op resolve with --happened or --did-not."
 

@@ -18,7 +18,6 @@ sources += files(
   'reconciler_keyed.c',
   'reconciler_resend.c',
   'reconciler_wishes.c',
-  'retry_after.c',
   'steps.c',
   'stranded.c',
   'survey.c')

@@ -7,7 +7,7 @@
 #ifndef GATE_PLAN_H
 #define GATE_PLAN_H
 
-#include "gate/background/retry_after.h"
+#include "gate/next/retry_after.h"
 #include "store/record.h"
 
 enum {

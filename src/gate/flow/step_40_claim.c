@@ -19,10 +19,10 @@
 #include "gate/flow/inbox.h"
 #include "gate/flow/keys/claim_server.h"
 #include "gate/flow/keys/client_key.h"
+#include "gate/search_terms.h"
 #include "gate/upstream/ask_command.h"
 #include "gate/upstream/key_values.h"
 #include "gate/upstream/marking.h"
-#include "gate/view/search_terms.h"
 #include "gate/view/summary.h"
 
 /* A question, but for what only the operation knows. One that lacks a value cannot be asked. */

@@ -8,8 +8,8 @@
 #include "gate/upstream/other_results.h"
 
 #include "core/rules/reshape.h"
+#include "gate/search_terms.h"
 #include "gate/upstream/key_values.h"
-#include "gate/view/search_terms.h"
 
 enum { SEARCHES_MAX = 3, OPERATIONS_MAX = 16 /* with one ID and key */ };
 

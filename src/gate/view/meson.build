@@ -9,5 +9,4 @@ sources += files(
   'pending_json.c',
   'reference_warning.c',
   'repeats_json.c',
-  'search_terms.c',
   'summary.c')

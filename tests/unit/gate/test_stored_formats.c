@@ -6,7 +6,7 @@
 #include "gate_test.h"
 
 #include "core/rules/inquiry.h"
-#include "gate/background/retry_after.h"
+#include "gate/next/retry_after.h"
 #include "gate/upstream/ask.h"
 #include "gate/view/attempt_note.h"
 #include "store/blocking.h"

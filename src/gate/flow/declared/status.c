@@ -12,7 +12,7 @@
 #include "gate/caller/sender.h"
 #include "gate/known_keys.h"
 #include "gate/project.h"
-#include "gate/view/search_terms.h"
+#include "gate/search_terms.h"
 
 struct hash declared_replayed_key(struct str account, struct str action, struct str token)
 {

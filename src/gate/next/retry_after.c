@@ -1,5 +1,5 @@
 /* Keeps a Retry-After in an operation's reason (see retry_after.h). */
-#include "gate/background/retry_after.h"
+#include "gate/next/retry_after.h"
 
 #include "base/env.h"
 #include "core/command/timestamp.h"

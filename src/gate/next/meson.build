@@ -1,0 +1,2 @@
+sources += files(
+  'retry_after.c')
