@@ -116,7 +116,8 @@ struct store_operation {
 	struct store_origin origin;
 	struct str header_digests; /* of its first request; empty: not recorded */
 	struct str refusal;	   /* failed, and a retry may correct it: see correctable.h */
-	bool is_corrected;	   /* a corrected retry has taken over its key; out: find */
+	bool is_corrected;	   /* a corrected retry has taken over its key; out: find, list */
+	bool was_denied;	   /* by an approver; out: find, list */
 	bool blocks_nothing;	   /* it is unknown, but needs no operator; out: find, list */
 	bool is_version_2;	   /* it has rules, and a version 2 file claimed it; out */
 	const char *obstacle;	   /* why it is stalled, or NULL. In: settle; set by admin */
@@ -142,7 +143,10 @@ struct store_operation {
 	struct str summary;   /* JSON for operators, or empty. In: claim. Out: find, list */
 	struct store_operation **writes; /* of a tool call; see call_writes.h. Out: find, list */
 	size_t write_count;
-	struct str task, run;		     /* of its first attempt, or empty. Out: find, list */
+	struct str task, run; /* of its first attempt, or empty. Out: find, list */
+	/* Out, if it may have to be resent: find. A list has only method, key_place and User-Agent.
+	 */
+	const struct store_request *request;
 	const struct store_repeats *repeats; /* out: with store_command.with_repeats; or NULL */
 };
 

@@ -41,6 +41,7 @@ struct telling {
 	bool awaits_keyed_retry;
 	bool protects_keyed; /* its settings do */
 	bool is_for_caller;
+	bool is_listed; /* so its response was not read */
 	enum viewer viewer;
 };
 
@@ -64,18 +65,27 @@ static void write_job(struct json_writer *json, const struct store_job *job)
 	json_close_object(json);
 }
 
-static void write_response(struct json_writer *json, const struct store_operation *operation)
+/* A list has it for operators, and not for a tool call, whose status is the gateway's. */
+static bool shows_error_status(const struct telling *telling)
 {
+	return !telling->is_listed ||
+	       (!telling->is_for_caller && telling->operation->state == STATE_UNKNOWN &&
+		!str_equal(telling->operation->method, STR(TOOL_CALL_METHOD)));
+}
+
+static void write_response(struct json_writer *json, const struct telling *telling)
+{
+	const struct store_operation *operation = telling->operation;
 	const struct store_answer *answer = &operation->answer;
 	bool is_last_error = (answer->status >= 400 && operation_is_open(operation->state)) ||
 			     record_is_doubted(operation);
 
-	if (is_last_error) {
+	if (is_last_error && shows_error_status(telling)) {
 		json_name(json, "upstream_status");
 		json_integer(json, answer->status);
 	}
 	json_name(json, "response");
-	if (!answer->status || is_last_error) {
+	if (!answer->status || is_last_error || telling->is_listed) {
 		json_null(json);
 		return;
 	}
@@ -189,12 +199,6 @@ static enum advice advice_for(const struct store_operation *operation, bool is_n
 	}
 }
 
-/* People have said no: nothing that its caller could do by itself changes that. */
-static bool was_denied(const struct telling *telling)
-{
-	return telling->find && telling->find->approval.stand == APPROVAL_DENIED;
-}
-
 static bool is_retried_after_hold(const struct telling *telling)
 {
 	const struct store_operation *write = telling->operation;
@@ -209,7 +213,7 @@ static void write_retry(struct json_writer *json, const struct telling *telling)
 	enum advice advice = advice_for(
 		telling->operation, telling->is_natural || telling->awaits_keyed_retry, &after_s);
 
-	if (was_denied(telling))
+	if (telling->operation->was_denied)
 		advice = ADVICE_HUMAN;
 	if (is_retried_after_hold(telling)) {
 		advice = ADVICE_SAME_KEY;
@@ -517,7 +521,7 @@ static void tell(struct json_writer *json, const struct telling *telling)
 	if (telling->reference_warning)
 		json_pair(json, "reference_warning", str_from(telling->reference_warning));
 	write_job(json, &operation->job);
-	write_response(json, operation);
+	write_response(json, telling);
 	if (telling->find) {
 		write_downstream_key(json, telling);
 		marker_member_json(json, operation);
@@ -565,6 +569,7 @@ void operation_listed_json(struct json_writer *json, const struct store_operatio
 {
 	tell(json, &(struct telling){.operation = operation,
 				     .viewer = viewer,
+				     .is_listed = true,
 				     .protects_keyed = settings->protects_keyed,
 				     .action = operation_action(settings, operation)});
 }
@@ -665,6 +670,7 @@ static void write_list(struct json_writer *json, const struct store_command *lis
 			.host = gate ? host_of(gate_settings_of(gate, operation), operation, host)
 				     : NULL,
 			.is_for_caller = viewer == VIEWER_CALLER,
+			.is_listed = true,
 			.viewer = viewer,
 		};
 

@@ -7,7 +7,12 @@
 
 #include "base/err.h"
 #include "store/logic/pending/reported.h"
+#include "store/logic/rules.h"
 #include "store/logic/task_access.h"
+
+#include <sys/param.h>
+
+enum { LISTED_BYTES_MAX = 4096 }; /* that a list keeps of a request or response */
 
 static int find_by_token(struct ledger *ledger, struct store_command *command,
 			 struct store_operation **out_record);
@@ -118,18 +123,85 @@ static int add_key_holder(struct ledger *ledger, struct store_command *command, 
 	return r < 0 ? r : 0;
 }
 
-/* The upstream's last error, for an operator's list. A tool call's status is the gateway's. */
-static int read_error_status(struct ledger *ledger, struct store_operation *record)
+static bool may_need_resend(const struct store_operation *record)
 {
-	struct store_answer answer = {0};
-	bool is_sealed;
-	int r = ledger->rows->answer_get(ledger, id_op(&record->id), &answer, &is_sealed);
+	return record->state == STATE_UNKNOWN ||
+	       (record->state == STATE_RUNNING && record->was_uncertain);
+}
 
-	record->answer.status =
-		!record->job.accepted_ms && !str_equal(record->method, STR(TOOL_CALL_METHOD))
-			? answer.status
-			: 0;
-	return r < 0 ? r : 0;
+static int attach_request(struct arena *mem, struct store_request request,
+			  struct store_operation *record)
+{
+	struct store_request *copy = arena_alloc(mem, sizeof(*copy));
+
+	if (!copy)
+		return FAIL_MEMORY;
+	*copy = request;
+	record->request = copy;
+	return 0;
+}
+
+static struct str user_agent_line(struct str headers, struct arena *mem)
+{
+	const struct str name = STR("User-Agent:");
+	struct str line;
+
+	while (str_split(&headers, '\n', &line)) {
+		if (str_equal_nocase(str_cut(line, name.len), name))
+			return arena_printf(
+				mem, "%.*s\r\n",
+				STR_ARG(str_cut(line, MIN(line.len - 1, LISTED_BYTES_MAX))));
+	}
+	return STR("");
+}
+
+static int read_listed_request(struct ledger *ledger, struct arena *mem,
+			       struct store_operation *record)
+{
+	struct store_request whole, part;
+	struct arena scratch;
+	int r;
+
+	arena_init(&scratch, INT32_MAX);
+	r = ledger_read_request(ledger, id_op(&record->id), &scratch, &whole);
+	part = (struct store_request){.method = whole.method.len ? record->method : STR(""),
+				      .key_place = arena_str(mem, whole.key_place),
+				      .headers = user_agent_line(whole.headers, mem)};
+	arena_fini(&scratch);
+	if (r == FAIL_UNPLANNED) /* a damaged one is logged, and hides no other operation */
+		return 0;
+	if (r == 0 && !(part.key_place.at && part.headers.at))
+		r = FAIL_MEMORY;
+	return r < 0 ? r : attach_request(mem, part, record);
+}
+
+/* Only the status, unless the rest may show whether the upstream rejected a resend. */
+static int read_listed_error(struct ledger *ledger, struct arena *mem,
+			     struct store_operation *record)
+{
+	struct store_answer row = {0};
+	bool is_sealed;
+	int r = ledger->rows->answer_get(ledger, id_op(&record->id), &row, &is_sealed);
+
+	if (r == 0 && may_need_resend(record) && record->is_dispatched &&
+	    row.headers.len + row.body.len <= LISTED_BYTES_MAX)
+		r = ledger_read_answer(ledger, mem, record);
+	if (r == FAIL_UNPLANNED)
+		record->answer = (struct store_answer){0};
+	record->answer.status = row.status;
+	return r == FAIL_UNPLANNED ? 0 : MIN(r, 0);
+}
+
+/* A list must give the same advice as a find, so it reads what that depends on. */
+static int read_listed_facts(struct ledger *ledger, struct arena *mem,
+			     struct store_operation *record)
+{
+	int r = ledger_read_is_corrected(ledger, record);
+
+	if (r == 0 &&
+	    (may_need_resend(record) || record->state == STATE_QUEUED || claim_may_retry(record)))
+		r = read_listed_error(ledger, mem, record);
+	return r == 0 && may_need_resend(record) ? read_listed_request(ledger, mem, record) : r;
 }
 
 int ledger_list_add(struct ledger *ledger, struct store_command *command, int64_t op)
@@ -170,12 +242,15 @@ int ledger_list_add(struct ledger *ledger, struct store_command *command, int64_
 		return 0;
 	if (r == 0)
 		r = ledger_read_summary(ledger, command->mem, record);
-	if (r == 0 && command->with_repeats && record->state == STATE_UNKNOWN)
-		r = read_error_status(ledger, record);
+	if (r == 0 && (command->with_repeats || !command->list.filter_blocking))
+		r = read_listed_facts(ledger, command->mem, record); /* else it is only counted */
 	if (r == 0 && record->is_asked)
 		r = ledger_read_approval(ledger, op, command->mem, false,
 					 &command->list.approvals[command->list.found_count],
 					 &unused);
+	if (r == 0 && record->is_asked)
+		record->was_denied =
+			command->list.approvals[command->list.found_count].stand == APPROVAL_DENIED;
 	if (r == 0)
 		command->list.found[command->list.found_count++] = *record;
 	return r < 0 ? r : 0;
@@ -243,8 +318,12 @@ int ledger_find(struct ledger *ledger, struct store_command *command, bool *out_
 		r = ledger_read_preview(ledger, command, id_op(&record->id));
 	if (r == 0)
 		r = read_rules(ledger, command, record);
+	if (r == 0 && command->find.by_id && may_need_resend(record))
+		r = attach_request(command->mem, command->find.request, record);
 	if (r == 0)
 		r = ledger_tell_approval(ledger, record, command);
+	if (r == 0 && record->is_asked)
+		record->was_denied = command->question->stand == APPROVAL_DENIED;
 	if (r == 0)
 		r = ledger->rows->list_related(ledger, command, record);
 	if (r == 0)
