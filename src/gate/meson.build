@@ -2,7 +2,6 @@
 sources += files(
   'gate.h',
   'adoption.c',
-  'background_send.c',
   'caps.c',
   'headers.c',
   'mutations.c',

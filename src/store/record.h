@@ -121,7 +121,7 @@ struct store_operation {
 	bool blocks_nothing;	   /* it is unknown, but needs no operator; out: find, list */
 	bool is_version_2;	   /* it has rules, and a version 2 file claimed it; out */
 	const char *obstacle;	   /* why it is stalled, or NULL. In: settle; set by admin */
-	bool will_send;		   /* never stored: see plan_mark() */
+	bool will_send;		   /* never stored: see next_action() */
 
 	/* Only in version 2; see enum rule_flag. */
 	bool is_suspended, is_unacknowledged, was_sent_in_background, is_reported;

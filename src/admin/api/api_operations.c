@@ -10,8 +10,8 @@
 #include "admin/api/decision.h"
 #include "core/query.h"
 #include "gate/background/background.h"
-#include "gate/background/plan.h"
 #include "gate/caps.h"
+#include "gate/next/next_action.h"
 #include "gate/project.h"
 #include "gate/query.h"
 #include "gate/view/operation_json.h"
@@ -285,7 +285,7 @@ static void considered(struct store_command *command)
 	settings = gate_settings_of(gate, &seen.operation);
 	if (decision->kind == DECISION_CANCEL && record_is_stoppable(&seen.operation) &&
 	    (seen.operation.is_dispatched || record_is_finishing(&seen.operation) ||
-	     plan_will_send(settings, &seen.operation, &seen.find.request, env_wall_ms(gate->env))))
+	     next_action_of(settings, &seen.operation, env_wall_ms(gate->env)).send))
 		decision->kind = DECISION_STOP;
 	if (decision->kind == DECISION_STOP && decision->blocks_retries) {
 		api_problem(

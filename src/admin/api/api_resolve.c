@@ -6,8 +6,8 @@
 
 #include "admin/api/decision.h"
 #include "gate/background/background.h"
-#include "gate/background/plan.h"
 #include "gate/background/probe_resolution.h"
+#include "gate/next/next_action.h"
 #include "gate/project.h"
 #include "gate/view/operation_json.h"
 
@@ -67,7 +67,9 @@ static void report(struct api_call *call, const char *result,
 		const struct settings *settings = gate_settings_of(call->admin->gate, operation);
 		struct store_operation shown = *operation;
 
-		plan_mark(settings, &shown, NULL, env_wall_ms(call->admin->gate->env));
+		shown.will_send =
+			next_action_of(settings, &shown, env_wall_ms(call->admin->gate->env))
+				.send == SEND_PLANNED;
 		json_name(json, "operation");
 		operation_listed_json(json, &shown, settings, api_viewer(call));
 	}

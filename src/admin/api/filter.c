@@ -4,8 +4,7 @@
 #include "core/query.h"
 #include "gate/adoption.h"
 #include "gate/background/background.h"
-#include "gate/background/plan.h"
-#include "gate/background_send.h"
+#include "gate/next/next_action.h"
 #include "gate/project.h"
 #include "gate/query.h"
 #include "gate/search_terms.h"
@@ -209,8 +208,10 @@ void admin_find_obstacles(struct gate *gate, struct store_command *command)
 	size_t kept = 0;
 
 	if (command->kind == STORE_FIND && command->result == 0) {
-		plan_mark(gate_settings_of(gate, &command->operation), &command->operation,
-			  &command->find.request, env_wall_ms(gate->env));
+		command->operation.will_send =
+			next_action_of(gate_settings_of(gate, &command->operation),
+				       &command->operation, env_wall_ms(gate->env))
+				.send == SEND_PLANNED;
 		command->operation.obstacle = obstacle_of(gate, &command->operation);
 	}
 	if (command->kind != STORE_LIST || command->result != 0)
@@ -218,8 +219,9 @@ void admin_find_obstacles(struct gate *gate, struct store_command *command)
 	for (size_t i = 0; i < command->list.found_count; i++) {
 		struct store_operation *operation = &command->list.found[i];
 
-		plan_mark(gate_settings_of(gate, operation), operation, NULL,
-			  env_wall_ms(gate->env));
+		operation->will_send = next_action_of(gate_settings_of(gate, operation), operation,
+						      env_wall_ms(gate->env))
+					       .send == SEND_PLANNED;
 		operation->obstacle = obstacle_of(gate, operation);
 		if (!command->list.filter_blocking || needs_operator(gate, operation))
 			command->list.found[kept++] = *operation;

@@ -49,7 +49,7 @@ static bool is_duplicate(const struct errand *errand)
 static bool follows_absence(const struct errand *errand)
 {
 	return errand->finish_by_ms || (!errand->is_resend && errand->operation->was_uncertain &&
-					plan_trusts_absence(&errand->policy, errand->operation));
+					next_trusts_absence(&errand->policy, errand->operation));
 }
 
 static void stop_finishing(struct errand *errand, const char *why)
@@ -313,10 +313,9 @@ static bool refuses_retry(const struct errand *errand)
 
 static void lost_sight(struct errand *errand, const char *why)
 {
-	const struct plan_facts facts = {
-		.policy = &errand->policy,
+	const struct next_facts facts = {
+		.policy = errand->policy,
 		.operation = errand->operation,
-		.request = errand->request,
 		.now_ms = now_ms(errand),
 	};
 

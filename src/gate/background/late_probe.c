@@ -9,7 +9,7 @@
 #include "core/rules/downstream_key.h"
 #include "core/rules/recovery_record.h"
 #include "core/rules/template.h"
-#include "gate/background/plan.h"
+#include "gate/next/next_action.h"
 #include "gate/search_terms.h"
 #include "gate/upstream/ask.h"
 #include "gate/upstream/key_values.h"

@@ -2,7 +2,7 @@
 #include "gate/background/pending_sends.h"
 
 #include "gate/adoption.h"
-#include "gate/background/plan.h"
+#include "gate/next/next_action.h"
 #include "gate/project.h"
 #include "gate/upstream/transport.h"
 #include "store/blocking.h"
@@ -20,7 +20,7 @@ static bool can_be_sent(struct gate *gate, const struct settings *settings,
 	    !transport_reaches(gate, settings, (size_t)(upstream - settings->upstreams)))
 		return false;
 	return record_is_finishing(write) || /* a last trial ends that, and notifies */
-	       plan_will_send(settings, write, NULL, env_wall_ms(gate->env)) != SEND_NEVER;
+	       next_action_of(settings, write, env_wall_ms(gate->env)).send != SEND_NEVER;
 }
 
 static bool find_in_state(struct gate *gate, enum operation_state state, size_t limit,

@@ -64,15 +64,15 @@ static void finish(struct probe_check *check, const char *why)
 static int64_t weigh_absence(struct probe_check *check)
 {
 	const struct store_operation *operation = &check->found.operation;
-	const struct plan_facts facts = {
-		.policy = &check->policy,
+	const struct next_facts facts = {
+		.policy = check->policy,
 		.operation = operation,
 		.trusted_ms = check->background->steps.trusted_ms,
 		.gained_ms = steps_since(&check->background->steps, operation->updated_ms),
 	};
-	int64_t from_ms;
+	int64_t from_ms = next_settled_ms(&facts);
 
-	if (plan_absence_counts(&facts, check->asked_ms - check->ask.freshness.age_ms, &from_ms))
+	if (check->asked_ms - check->ask.freshness.age_ms >= from_ms)
 		return 0;
 	if (check->asked_ms < from_ms)
 		return from_ms;

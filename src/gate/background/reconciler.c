@@ -1,5 +1,6 @@
 /*
- * The reconciler: finds out what became of operations that are unknown.
+ * The reconciler: finds out what became of operations that are unknown. next_action() chooses each
+ * step, and act() carries it out.
  *
  *   find ─► ask ─► found, or certainly absent ─► move (or resend, under `finish`) ─► end
  *     │      └─► doubt ─┬─► postpone ─► end
@@ -18,7 +19,6 @@
 
 #include "base/err.h"
 #include "core/rules/inquiry.h"
-#include "core/rules/recovery_record.h"
 #include "core/rules/template.h"
 #include "gate/adoption.h"
 #include "gate/background/late_probe.h"
@@ -35,7 +35,7 @@ enum { LEASE_RETRY_MS = 200, LEASE_TRIES = 50 };
 static void found(struct store_command *command);
 static void begin(struct trial *trial);
 static void judge(struct trial *trial);
-static void doubt(struct trial *trial);
+static void act(struct trial *trial, enum probe_result probe);
 
 /* A trial: first how it stands. */
 
@@ -138,45 +138,43 @@ static void found(struct store_command *command)
 		begin(trial);
 }
 
-static struct plan_facts facts_of(const struct trial *trial)
+static enum next_trigger trigger_of(const struct trial *trial)
 {
-	static const struct store_request nothing_to_resend;
+	if (trial->resolution)
+		return TRIGGER_OPERATOR;
+	if (trial->only_probes)
+		return TRIGGER_PROBE_ONLY;
+	return trial->is_wished ? TRIGGER_RETRY : TRIGGER_SCHEDULE;
+}
+
+static struct next_facts facts_of(const struct trial *trial)
+{
 	const struct store_operation *operation = &trial->found.operation;
 	struct background *background = trial->background;
 	int64_t skipped_ms =
 		tap_skipped_ms(background->gate->tap, trial->policy.action, &trial->id);
 
 	background_see_clock(background);
-	return (struct plan_facts){
-		.policy = &trial->policy,
+	return (struct next_facts){
+		.policy = trial->policy,
 		.operation = operation,
-		.request = trial->resolution ? &nothing_to_resend : &trial->found.find.request,
 		.now_ms = background_wall_ms(background),
+		.trigger = trigger_of(trial),
+		.probed_ms = trial->asked_ms,
+		.probe_age_ms = trial->ask.freshness.age_ms,
+		.finish_end = trial->stop,
+		.must_not_send = background->is_draining || trial->throttled_ms,
 		.gained_ms = steps_since(&background->steps, operation->updated_ms) - skipped_ms,
 		.trusted_ms = background->steps.trusted_ms - skipped_ms,
 		.lost_ms = steps_lost_since(&background->steps, operation->sent_ms),
-		.is_wished = trial->is_wished,
 	};
 }
 
 bool trial_may_still_resend(const struct trial *trial)
 {
-	const struct plan_facts facts = facts_of(trial);
+	const struct next_facts facts = facts_of(trial);
 
-	return plan_first(&facts) == PLAN_RESEND || plan_may_resend(&facts) ||
-	       plan_may_resend_after_probe(&facts);
-}
-
-/*
- * An edit of the file alone decides nothing, so that an operator can try the new probe first. Once
- * a retry has used a new probe, the following trials use it too.
- */
-static bool may_use_late_probe(const struct trial *trial)
-{
-	const struct store_operation *operation = &trial->found.operation;
-
-	return trial->is_wished ||
-	       (operation->tries && !recovery_record_read(operation->probe).question.len);
+	return next_may_resend(&facts) || next_may_resend_after_probe(&facts);
 }
 
 static bool has_command(const struct trial *trial)
@@ -208,8 +206,9 @@ static bool yield_while_dormant(struct trial *trial)
 {
 	if (!background_is_dormant(trial->background->gate) || trial->resolution ||
 	    !(trial_may_still_resend(trial) ||
-	      plan_will_send(trial->policy.settings, &trial->found.operation,
-			     &trial->found.find.request, background_wall_ms(trial->background))))
+	      next_action_of(trial->policy.settings, &trial->found.operation,
+			     background_wall_ms(trial->background))
+		      .send))
 		return false;
 	trial_postpone(trial, trial_hand_over_ms(trial));
 	return true;
@@ -225,8 +224,6 @@ static void begin(struct trial *trial)
 	const struct action *action = operation_action(settings, operation);
 	const struct settings_upstream *upstream =
 		adoption_upstream(trial->background->gate, settings, operation->upstream);
-	struct plan_facts facts;
-	int64_t until_ms;
 
 	generation_hold(generation);
 	generation_drop(trial->generation);
@@ -246,40 +243,16 @@ static void begin(struct trial *trial)
 	trial->policy = policy_of(settings, action);
 	policy_use_upstream(&trial->policy, (size_t)(upstream - settings->upstreams));
 	trial->policy.account = operation->account;
-	if (operation->job.accepted_ms) {
-		trial_follow_job(trial);
+	if (!operation->job.accepted_ms && yield_while_dormant(trial))
 		return;
-	}
-	if (yield_while_dormant(trial))
-		return;
-	if (!trial->why && may_use_late_probe(trial))
+	if (!operation->job.accepted_ms && !trial->why &&
+	    (trial->is_wished || next_keeps_late_probe(operation)))
 		trial->why = late_probe_apply(&trial->policy, trial->background->gate->vault,
 					      &trial->found, &trial->key_term);
-	if (trial->why && trial->resolution) {
+	if (!operation->job.accepted_ms && trial->why && trial->resolution)
 		trial_end(trial);
-		return;
-	}
-	facts = facts_of(trial);
-	until_ms = retry_after_read(operation->reason, facts.now_ms).until_ms;
-	if (until_ms > facts.now_ms) {
-		trial->why = "probe skipped: the upstream's Retry-After has not ended";
-		trial_postpone(trial, until_ms);
-		return;
-	}
-	switch (trial->only_probes && action && action->probe.get.len ? PLAN_ASK
-								      : plan_first(&facts)) {
-	case PLAN_ASK:
-		trial_probe(trial);
-		return;
-	case PLAN_RESEND:
-		trial_resend(trial);
-		return;
-	case PLAN_NOTHING:
-		if (!trial_yield_to_newer_file(trial))
-			trial_postpone(trial, INT64_MAX);
-		return;
-	}
-	unreachable("a plan begins one of three ways");
+	else
+		act(trial, PROBE_NOT_RUN);
 }
 
 /* Asking. */
@@ -323,7 +296,7 @@ static const char *asked_in_vain(struct trial *trial)
 
 void trial_postpone_in_vain(struct trial *trial, const char *why)
 {
-	const struct plan_facts facts = facts_of(trial);
+	const struct next_facts facts = facts_of(trial);
 
 	trial->ask.facts =
 		(struct response_facts){0}; /* a rejected hit says nothing about this job */
@@ -349,7 +322,7 @@ void trial_probe(struct trial *trial)
 		struct str why = arena_printf(&trial->ask_mem, "probe skipped: %s", obstacle);
 
 		trial->why = why.at ? why.at : obstacle;
-		doubt(trial);
+		act(trial, PROBE_INCONCLUSIVE);
 		return;
 	}
 	trial->throttled_ms = throttle(trial, 0);
@@ -389,7 +362,7 @@ void trial_moved(struct store_command *command)
 		arena_fini(&trial->move_mem);
 		trial->why = trial->ask.why = "the probe's result may belong to another operation";
 		trial->ask.verdict = INQUIRY_DOUBT;
-		doubt(trial);
+		act(trial, PROBE_INCONCLUSIVE);
 		return;
 	}
 	if (command->result < 0 && trial->lane)
@@ -489,131 +462,130 @@ static void move_absent(struct trial *trial)
 	trial_submit(trial);
 }
 
-static bool may_send(const struct trial *trial)
+static bool is_known_hit(const struct trial *trial)
 {
-	return !trial->found.operation.job.accepted_ms && !trial->background->is_draining &&
-	       !trial->only_probes && !trial->throttled_ms;
+	struct str reference = trial->ask.facts.reference;
+
+	return reference.len && str_equal(reference, trial->found.operation.reference);
 }
 
-/* Asking told nothing. */
-static void doubt(struct trial *trial)
+static void accept_hit(struct trial *trial)
 {
-	const struct plan_facts facts = facts_of(trial);
-
-	trial->is_hit_ambiguous = trial->is_hit_new = false;
-	if (may_send(trial) && (plan_may_resend(&facts) || plan_may_resend_after_probe(&facts)))
-		trial_resend(trial);
-	else
-		trial_postpone_in_vain(trial, trial->why);
-}
-
-/* True if probe.settle had not passed when the upstream produced the response; the probe is then
- * repeated later, unless a resend can find out. */
-static bool wait_to_settle(struct trial *trial, const char *why)
-{
-	const struct plan_facts facts = facts_of(trial);
-	int64_t from_ms, next_ms = time_add(facts.now_ms, PLAN_POLL_MAX_MS);
-
-	if (plan_absence_counts(&facts, trial->asked_ms - trial->ask.freshness.age_ms, &from_ms))
-		return false;
-	if (trial->asked_ms >= from_ms) {
-		ask_doubt_age(&trial->ask);
-		trial->why = asked_in_vain(trial);
-		doubt(trial);
-		return true;
-	}
-	if (may_send(trial) && plan_may_resend(&facts) &&
-	    plan_relies_on_key(facts.policy, facts.operation, facts.now_ms)) {
-		trial_resend(trial);
-		return true;
-	}
-	if (policy_is_declared_write(facts.policy)) {
-		int64_t backoff_ms = plan_next_ms(&facts, background_random(trial->background));
-
-		next_ms = MIN(next_ms, backoff_ms);
-	}
-	trial->outcome = OUTCOME_UNKNOWN;
-	trial->why = why;
-	trial_postpone(trial, next_ms < from_ms ? next_ms : from_ms);
-	return true;
-}
-
-/* A probe by business values also finds the results of earlier operations. */
-void trial_judge_hit(struct trial *trial)
-{
-	const struct store_operation *operation = &trial->found.operation;
 	const struct action *action = trial->policy.action;
 	const struct response_facts *hit = &trial->ask.facts;
-	bool is_known = hit->reference.len && str_equal(hit->reference, operation->reference);
-	bool is_own = trial->ask.is_own || is_known;
-	bool has_failed = response_shows_failure(hit);
 
-	if (!is_own && has_failed && !operation->job.accepted_ms &&
-	    wait_to_settle(trial,
-			   "the probe found a failure, which only counts after probe.settle"))
-		return;
-	if (!is_own && operation->job.accepted_ms && hit->reference.len &&
-	    operation->reference.len) {
-		trial_postpone_in_vain(trial, "the probe found a different job");
-		return;
-	}
-	trial->is_hit_new = !is_known && !(operation->job.accepted_ms && hit->job == JOB_PENDING);
-	trial->is_hit_ambiguous =
-		trial->is_hit_new && !is_own && (has_failed || !action->is_natural);
+	trial->is_hit_new = !is_known_hit(trial) &&
+			    !(trial->found.operation.job.accepted_ms && hit->job == JOB_PENDING);
+	trial->is_hit_ambiguous = trial->is_hit_new && !trial->ask.is_own &&
+				  (response_shows_failure(hit) || !action->is_natural);
 	if (action->job.is_declared)
 		trial_found_job(trial);
 	else
 		move_found(trial);
 }
 
-/* Whether the dispatcher would only repeat a retry that the upstream has already rejected. */
-static bool would_loop(const struct trial *trial)
+/* A probe by business values also finds the results of earlier operations. */
+void trial_judge_hit(struct trial *trial)
 {
 	const struct store_operation *operation = &trial->found.operation;
+	const struct response_facts *hit = &trial->ask.facts;
+	bool is_own = trial->ask.is_own || is_known_hit(trial);
 
-	return operation->is_dispatched && !trial->is_wished &&
-	       plan_was_rejected(&trial->policy, operation);
+	if (!is_own && !operation->job.accepted_ms && response_shows_failure(hit))
+		act(trial, PROBE_FOUND_FAILURE);
+	else if (!is_own && operation->job.accepted_ms && hit->reference.len &&
+		 operation->reference.len)
+		trial_postpone_in_vain(trial, "the probe found a different job");
+	else
+		accept_hit(trial);
 }
 
-/* Each absence resets `tries`, so count by the epoch, which every attempt advances. */
-static bool is_out_of_attempts(const struct trial *trial)
+/* For the history. */
+static const char *cause_text(struct trial *trial, enum next_cause cause, enum probe_result probe)
 {
-	const struct store_operation *operation = &trial->found.operation;
-
-	return operation->is_dispatched && !trial->is_wished &&
-	       operation->epoch > trial->generation->settings->outbox.attempts;
+	switch (cause) {
+	case CAUSE_NONE:
+		break;
+	case CAUSE_RETRY_AFTER:
+		return "probe skipped: the upstream's Retry-After has not ended";
+	case CAUSE_BEFORE_SETTLE:
+		return probe == PROBE_EMPTY
+			       ? "the probe found nothing, which only counts after probe.settle"
+			       : "the probe found a failure, which only counts after probe.settle";
+	case CAUSE_STALE_RESPONSE:
+		return asked_in_vain(trial);
+	case CAUSE_JOB_NOT_FOUND:
+		return "the probe does not find the accepted job";
+	case CAUSE_RESEND_REJECTED:
+		return "the probe finds nothing, and the upstream rejected the retry";
+	case CAUSE_OUT_OF_ATTEMPTS:
+		return "the probe finds nothing, and the outbox ran out of attempts";
+	}
+	return trial->why;
 }
 
-/* If the outbox has had all its attempts, the write is left to its client's retry. */
-static void act_on_absence(struct trial *trial)
+static void wait_for(struct trial *trial, const struct next_facts *facts,
+		     const struct next_action *next)
 {
-	const struct store_operation *operation = &trial->found.operation;
+	int64_t next_ms = MIN(next->at_ms, time_add(facts->now_ms, PLAN_POLL_MAX_MS));
 
-	if (trial_finish(trial))
+	if (next->cause == CAUSE_RETRY_AFTER) {
+		trial_postpone(trial, next->at_ms);
+	} else if (next->cause == CAUSE_BEFORE_SETTLE) { /* a hit may come sooner */
+		int64_t backoff_ms =
+			policy_is_declared_write(&facts->policy)
+				? plan_next_ms(facts, background_random(trial->background))
+				: next_ms;
+
+		trial->outcome = OUTCOME_UNKNOWN;
+		trial_postpone(trial, MIN(next_ms, backoff_ms));
+	} else {
+		trial_postpone_in_vain(trial, trial->why);
+	}
+}
+
+/* Carries out next_action(). */
+static void act(struct trial *trial, enum probe_result probe)
+{
+	struct next_facts facts = facts_of(trial);
+	struct next_action next;
+
+	facts.probe = probe;
+	next = next_action(&facts);
+	trial->is_hit_ambiguous = trial->is_hit_new = false;
+	if (next.cause == CAUSE_STALE_RESPONSE)
+		ask_doubt_age(&trial->ask);
+	trial->why = cause_text(trial, next.cause, probe);
+	switch (next.step) {
+	case NEXT_POLL:
+		trial_follow_job(trial);
 		return;
-	if (!trial->stop && operation->is_dispatched &&
-	    plan_trusts_absence(&trial->policy, operation) &&
-	    operation->epoch > trial->generation->settings->outbox.attempts)
-		trial->stop = "the outbox ran out of attempts";
-	move_absent(trial);
-}
-
-static void judge_absence(struct trial *trial)
-{
-	bool is_trusted = plan_trusts_absence(&trial->policy, &trial->found.operation);
-
-	if (trial->found.operation.job.accepted_ms) {
-		trial_postpone_in_vain(trial, "the probe does not find the accepted job");
-	} else if (!is_trusted && would_loop(trial)) {
-		trial->why = "the probe finds nothing, and the upstream rejected the retry";
-		doubt(trial);
-	} else if (!is_trusted && is_out_of_attempts(trial)) {
-		trial->why = "the probe finds nothing, and the outbox ran out of attempts";
-		doubt(trial);
-	} else if (!wait_to_settle(
-			   trial,
-			   "the probe found nothing, which only counts after probe.settle")) {
-		act_on_absence(trial);
+	case NEXT_PROBE:
+		trial_probe(trial);
+		return;
+	case NEXT_RESEND:
+		trial_resend(trial);
+		return;
+	case NEXT_WAIT:
+		wait_for(trial, &facts, &next);
+		return;
+	case NEXT_FINISH:
+		trial_finish(trial);
+		return;
+	case NEXT_RECORD_ABSENCE:
+		if (!trial->stop && next.cause == CAUSE_OUT_OF_ATTEMPTS)
+			trial->stop = "the outbox ran out of attempts";
+		move_absent(trial);
+		return;
+	case NEXT_RECORD_FAILURE:
+		accept_hit(trial);
+		return;
+	case NEXT_OPERATOR:
+		if (!trial_yield_to_newer_file(trial))
+			trial_postpone(trial, INT64_MAX);
+		return;
+	default:
+		unreachable("no other step belongs to a reconciliation attempt");
 	}
 }
 
@@ -627,11 +599,12 @@ static void judge(struct trial *trial)
 			trial_check_keyed_hit(trial);
 		return;
 	case INQUIRY_ABSENT:
-		judge_absence(trial);
+		trial_find_stop(trial);
+		act(trial, PROBE_EMPTY);
 		return;
 	case INQUIRY_DOUBT:
 		trial->why = asked_in_vain(trial);
-		doubt(trial);
+		act(trial, PROBE_INCONCLUSIVE);
 		return;
 	}
 	unreachable("an inquiry ends one of three ways");
@@ -640,12 +613,11 @@ static void judge(struct trial *trial)
 /* Why a probe that began after probe.settle decided nothing; otherwise empty. */
 static struct str settled_doubt(const struct trial *trial)
 {
-	const struct plan_facts facts = facts_of(trial);
-	int64_t unused;
+	const struct next_facts facts = facts_of(trial);
 
 	if (!trial->asked_ms || trial->ask.verdict != INQUIRY_DOUBT || trial->ask.had_no_turn ||
 	    trial->throttled_ms || trial->found.operation.job.accepted_ms ||
-	    !plan_absence_counts(&facts, trial->asked_ms, &unused))
+	    trial->asked_ms < next_settled_ms(&facts))
 		return STR("");
 	return inquiry_public_reason(str_from(trial->ask.why));
 }

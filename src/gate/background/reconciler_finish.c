@@ -8,11 +8,8 @@
 
 #include "gate/approval/question.h"
 #include "gate/background/probe_resolution.h"
-#include "gate/background_send.h"
 #include "gate/peers_status.h"
 #include "gate/project.h"
-
-static const char *find_stop(struct trial *trial);
 
 /* A reload during the probe counts. */
 static const struct action *loaded_action(const struct trial *trial)
@@ -20,13 +17,11 @@ static const struct action *loaded_action(const struct trial *trial)
 	return operation_action(trial->lane->generation->settings, &trial->found.operation);
 }
 
-bool trial_finish(struct trial *trial)
+void trial_finish(struct trial *trial)
 {
 	const struct store_operation *write = &trial->found.operation;
 	struct background *background = trial->background;
 
-	if (!record_is_finishing(write) || find_stop(trial))
-		return false;
 	trial->finish_by_ms = finish_deadline_ms(loaded_action(trial), write) -
 			      steps_lost_since(&background->steps, write->sent_ms);
 	if (trial->resolution) { /* it stores only a verdict, so leave the send to another trial */
@@ -39,7 +34,6 @@ bool trial_finish(struct trial *trial)
 		trial_postpone(trial, trial_hand_over_ms(trial));
 	else
 		trial_resend(trial);
-	return true;
 }
 
 /* As for the dispatcher, an approval lapses with its rule or its approver's API key. */
@@ -78,8 +72,7 @@ static const char *find_obstacle(struct trial *trial)
 	return why ? why : check_approval(trial);
 }
 
-/* Once found, the reason stays, whatever is loaded next. */
-static const char *find_stop(struct trial *trial)
+const char *trial_find_stop(struct trial *trial)
 {
 	if (!trial->stop && record_is_finishing(&trial->found.operation))
 		trial->stop = find_obstacle(trial);
@@ -88,7 +81,7 @@ static const char *find_stop(struct trial *trial)
 
 bool trial_begin_finishing(struct trial *trial)
 {
-	if (!record_is_finishing(&trial->found.operation) || !find_stop(trial) ||
+	if (!record_is_finishing(&trial->found.operation) || !trial_find_stop(trial) ||
 	    !peers_status(trial->background->gate).is_outdated)
 		return true;
 	trial->stop = NULL; /* the gateway with the newer file decides */
@@ -106,7 +99,7 @@ void trial_add_stop(struct trial *trial, struct store_command *command)
 	if (trial->is_yielding)
 		return;
 	command->finish.for_ms = action ? action->finish_ms : 0;
-	command->finish.stop = find_stop(trial);
+	command->finish.stop = trial_find_stop(trial);
 	if (!command->finish.stop)
 		return;
 	attempt->note.len -= str_ends_with(attempt->note, STR("."));

@@ -67,6 +67,7 @@ bool trial_may_still_resend(const struct trial *trial);
 
 /* Each of these ends the trial once its result is recorded. */
 void trial_probe(struct trial *trial);
+void trial_finish(struct trial *trial);
 void trial_postpone(struct trial *trial, int64_t next_ms);
 void trial_judge_hit(struct trial *trial);
 void trial_check_keyed_hit(struct trial *trial); /* before that, if it had no action */
@@ -78,8 +79,8 @@ void trial_await_job(struct trial *trial, const char *why); /* `why` the poll fa
 
 /* Before the probe. False: the trial is left to another gateway, and ends by itself. */
 bool trial_begin_finishing(struct trial *trial);
-/* After the proof of absence. True: the write is sent or postponed, which ends the trial. */
-bool trial_finish(struct trial *trial);
+/* Sets and returns trial->stop. Once found, the reason stays, whatever is loaded next. */
+const char *trial_find_stop(struct trial *trial);
 
 /* Adds trial->stop, if there is a reason for it, to a postponement or a proof of absence. */
 void trial_add_stop(struct trial *trial, struct store_command *command);

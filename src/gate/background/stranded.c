@@ -8,7 +8,6 @@
  */
 #include "gate/background/background_internal.h"
 
-#include "gate/background_send.h"
 #include "gate/project.h"
 
 #include <stdlib.h>

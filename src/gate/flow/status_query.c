@@ -11,12 +11,12 @@
 #include "gate/flow/status_query.h"
 
 #include "gate/background/background.h"
-#include "gate/background/plan.h"
 #include "gate/caller/access.h"
 #include "gate/caller/caller.h"
 #include "gate/caller/header_check.h"
 #include "gate/flow/concealment.h"
 #include "gate/flow/declared/status.h"
+#include "gate/next/next_action.h"
 #include "gate/restore_hold.h"
 #include "store/logic/rules.h"
 
@@ -113,8 +113,9 @@ static void answer(struct status_query *query)
 				concealment_apply(&command->list.found[i]);
 		}
 	} else {
-		plan_mark(query->generation->settings, &command->operation,
-			  &store_found(command)->request, now_ms(query));
+		command->operation.will_send = next_action_of(query->generation->settings,
+							      &command->operation, now_ms(query))
+						       .send == SEND_PLANNED;
 		conceal_found(query);
 	}
 	query->answer(query);
@@ -144,9 +145,10 @@ static bool failed(struct status_query *query)
 	case STORE_LOST:
 		query->refuse(query, PROBLEM_NOT_CANCELLABLE,
 			      query->command.operation.was_uncertain &&
-					      plan_will_send(query->generation->settings,
-							     &query->command.operation, NULL,
+					      next_action_of(query->generation->settings,
+							     &query->command.operation,
 							     now_ms(query))
+						      .send
 				      ? "It may have been made, and the gateway may still send it. "
 					"Only an operator can stop that."
 				      : NULL);

@@ -1,2 +1,3 @@
 sources += files(
+  'next_action.c',
   'retry_after.c')

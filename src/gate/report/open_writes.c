@@ -4,7 +4,6 @@
 #include "core/path_mask.h"
 #include "core/rules/inquiry.h"
 #include "gate/background/pending_sends.h"
-#include "gate/background_send.h"
 #include "gate/flow/declared/promise.h"
 #include "gate/project.h"
 
@@ -80,7 +79,7 @@ static void describe_failure(const struct store_operation *write, struct report_
 
 /* A wrapper's write may be under another file than its run's, and then keeps what its call said. */
 static void describe_sending(const struct settings *settings, const struct store_operation *write,
-			     enum plan_send send, struct report_item *item)
+			     enum next_send send, struct report_item *item)
 {
 	if (write->state == STATE_UNKNOWN && !operation_action(settings, write))
 		return;
@@ -288,8 +287,7 @@ void open_write_review(const struct settings *settings, const struct store_comma
 	if (item.kind == REPORT_ABANDONED)
 		item.detail = DETAIL_WILL_NOT_SEND;
 	if (operation_is_open(write->state) && report_is_open(item.kind))
-		describe_sending(settings, write,
-				 plan_will_send(settings, write, &find->find.request, now_ms),
+		describe_sending(settings, write, next_action_of(settings, write, now_ms).send,
 				 &item);
 	if (item.kind)
 		run_report_add(report, &item);

@@ -1,7 +1,7 @@
 /* The members of an operation's JSON that say who acts next (see pending_json.h). */
 #include "gate/view/pending_json.h"
 
-#include "gate/background_send.h"
+#include "gate/next/next_action.h"
 #include "store/blocking.h"
 
 /* Why an unknown operation needs no operator; or NULL. */

@@ -6,7 +6,6 @@
  */
 #include "gate/flow/declared/promise.h"
 
-#include "gate/background_send.h"
 #include "gate/tap.h"
 
 #include <sys/param.h>
@@ -21,26 +20,38 @@ static const char *no_other_way(const struct request *request)
 		       : "Do not make it another way.";
 }
 
+/* The request has its action at hand, and stands in for the stored one, which no claim reads. */
+static struct next_facts facts_of(const struct request *request,
+				  const struct store_operation *write)
+{
+	return (struct next_facts){.policy = request->policy,
+				   .operation = write,
+				   .user_agent = request_header(request, STR("User-Agent")),
+				   .now_ms = env_wall_ms(request->loop->env)};
+}
+
 /* The earliest time of the next send. */
 static int64_t earliest_ms(const struct request *request, int64_t now_ms)
 {
 	const struct store_operation *write = &request->command.operation;
-	int64_t settled_ms =
-		time_add(write->updated_ms, background_settle_ms(request->policy.action, write));
+	const struct next_facts facts = facts_of(request, write);
 
 	if (write->state == STATE_RUNNING)
 		return now_ms;
-	return MAX(MAX(now_ms, settled_ms), retry_after_read(write->reason, now_ms).until_ms);
+	return MAX(MAX(now_ms, next_settled_ms(&facts)),
+		   retry_after_read(write->reason, now_ms).until_ms);
 }
 
-enum plan_send promise_will_send(const struct request *request)
+enum next_send promise_will_send(const struct request *request)
 {
-	struct str agent = request_header(request, STR("User-Agent")); /* see has_drawn_key() */
-	const struct store_request own = {
-		.headers = arena_printf(request->mem, "User-Agent: %.*s\r\n", STR_ARG(agent))};
+	const struct store_operation *write = &request->command.operation;
+	struct next_facts facts = facts_of(request, write);
 
-	return plan_will_send(request->policy.settings, &request->command.operation, &own,
-			      env_wall_ms(request->loop->env));
+	if (!write->state)
+		return SEND_NEVER;
+	/* The write may have been stored under another action than this request's. */
+	facts.policy = next_facts_of(request->policy.settings, write, facts.now_ms).policy;
+	return next_action(&facts).send;
 }
 
 bool promise_is_made(const struct request *request)
@@ -56,9 +67,11 @@ bool promise_is_due(const struct request *request)
 
 int64_t promise_time_left_ms(const struct request *request, struct store_operation write)
 {
+	const struct next_facts facts = facts_of(request, &write);
+
 	write.updated_ms -=
 		tap_skipped_ms(request->worker->gate->tap, request->policy.action, &write.id);
-	return plan_time_left_ms(&request->policy, &write, env_wall_ms(request->loop->env));
+	return next_action(&facts).recovery_ms;
 }
 
 /* NULL unless the request differs from the write that it met. */

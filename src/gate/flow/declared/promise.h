@@ -2,16 +2,16 @@
 #ifndef GATE_FLOW_DECLARED_PROMISE_H
 #define GATE_FLOW_DECLARED_PROMISE_H
 
-#include "gate/background/plan.h"
 #include "gate/flow/request.h"
+#include "gate/next/next_action.h"
 
-/* plan_will_send() for the request's write. */
-enum plan_send promise_will_send(const struct request *request);
+/* next_action.send of the request's write. */
+enum next_send promise_will_send(const struct request *request);
 
 /* Whether the answer is about an unknown write that the gateway is going to send. */
 bool promise_is_made(const struct request *request);
 
-/* plan_time_left_ms() for that write. A drill may have skipped some of its time. */
+/* next_action.recovery_ms of that write. A drill may have skipped some of its time. */
 int64_t promise_time_left_ms(const struct request *request, struct store_operation write);
 
 /* Whether the gateway finishes the request's write, so that the request need not wait for it. */

@@ -13,10 +13,9 @@ static struct settings_upstream upstream = {.timeout_ms = 30000};
 struct world {
 	struct settings settings;
 	struct action action;
-	struct policy policy;
 	struct store_operation operation;
 	struct store_request request;
-	struct plan_facts facts;
+	struct next_facts facts;
 };
 
 /* An operation that became unknown a minute ago, of an action without any rule. */
@@ -30,18 +29,18 @@ static int set_up(void **state)
 		.upstream_count = 1,
 		.outbox = {.attempts = 3, .first_pause_ms = 1000, .max_pause_ms = 600000},
 	};
-	world->policy = (struct policy){.settings = &world->settings, .action = &world->action};
 	world->operation = (struct store_operation){
 		.is_version_2 = true,
+		.request = &world->request,
 		.sent_ms = NOW - 61000,
 		.updated_ms = NOW - 60000,
 		.probe = STR("/v1/things?key=k"),
 	};
 	world->request.method = STR("POST");
-	world->facts = (struct plan_facts){
-		.policy = &world->policy,
+	world->facts = (struct next_facts){
+		.policy = {.settings = &world->settings, .action = &world->action},
 		.operation = &world->operation,
-		.request = &world->request,
+		.trigger = TRIGGER_SCHEDULE,
 		.now_ms = NOW,
 	};
 	*state = world;
@@ -66,7 +65,7 @@ static void give_probe(struct world *world)
 
 static void give_key(struct world *world)
 {
-	world->policy.downstream_key = (struct rule_downstream_key){
+	world->facts.policy.downstream_key = (struct rule_downstream_key){
 		.header = STR("Idempotency-Key"),
 		.for_ms = HOUR,
 	};
@@ -77,7 +76,7 @@ static void without_any_rule_it_is_a_persons(void **state)
 {
 	struct world *world = *state;
 
-	assert_int_equal(plan_first(&world->facts), PLAN_NOTHING);
+	assert_int_equal(next_action(&world->facts).step, NEXT_OPERATOR);
 }
 
 static void a_question_comes_before_a_second_sending(void **state)
@@ -86,7 +85,7 @@ static void a_question_comes_before_a_second_sending(void **state)
 
 	give_probe(world);
 	give_key(world);
-	assert_int_equal(plan_first(&world->facts), PLAN_ASK);
+	assert_int_equal(next_action(&world->facts).step, NEXT_PROBE);
 }
 
 /* Claimed before its action had a probe: the question was never put together. */
@@ -96,7 +95,7 @@ static void no_question_no_asking(void **state)
 
 	give_probe(world);
 	world->operation.probe = STR("");
-	assert_int_equal(plan_first(&world->facts), PLAN_NOTHING);
+	assert_int_equal(next_action(&world->facts).step, NEXT_OPERATOR);
 }
 
 static void another_profile_gets_no_question(void **state)
@@ -116,7 +115,7 @@ static void a_known_key_makes_one_effect(void **state)
 	struct world *world = *state;
 
 	give_key(world);
-	assert_int_equal(plan_first(&world->facts), PLAN_RESEND);
+	assert_int_equal(next_action(&world->facts).step, NEXT_RESEND);
 }
 
 /* The service may forget the key while the request is under way. */
@@ -126,9 +125,9 @@ static void a_key_has_to_outlive_the_sending(void **state)
 
 	give_key(world);
 	world->operation.sent_ms = NOW - HOUR + upstream.timeout_ms + 1;
-	assert_true(plan_may_resend(&world->facts));
+	assert_true(next_may_resend(&world->facts));
 	world->operation.sent_ms -= 1;
-	assert_false(plan_may_resend(&world->facts));
+	assert_false(next_may_resend(&world->facts));
 }
 
 /* Time that has passed counts, also where the clock was set back and does not show it. */
@@ -139,9 +138,9 @@ static void a_key_is_forgotten_whatever_the_clock_says(void **state)
 	give_key(world);
 	world->operation.sent_ms = NOW - HOUR + upstream.timeout_ms + 1 + 5000;
 	world->facts.lost_ms = 5000;
-	assert_true(plan_may_resend(&world->facts));
+	assert_true(next_may_resend(&world->facts));
 	world->facts.lost_ms += 1;
-	assert_false(plan_may_resend(&world->facts));
+	assert_false(next_may_resend(&world->facts));
 }
 
 static void an_actions_own_timeout_counts(void **state)
@@ -149,9 +148,9 @@ static void an_actions_own_timeout_counts(void **state)
 	struct world *world = *state;
 
 	give_key(world);
-	world->policy.timeout_ms = 10 * upstream.timeout_ms;
+	world->facts.policy.timeout_ms = 10 * upstream.timeout_ms;
 	world->operation.sent_ms = NOW - HOUR + upstream.timeout_ms + 1;
-	assert_false(plan_may_resend(&world->facts));
+	assert_false(next_may_resend(&world->facts));
 }
 
 static void of_one_that_was_never_seen_sent_no_key_is_known(void **state)
@@ -160,7 +159,7 @@ static void of_one_that_was_never_seen_sent_no_key_is_known(void **state)
 
 	give_key(world);
 	world->operation.sent_ms = 0;
-	assert_false(plan_may_resend(&world->facts));
+	assert_false(next_may_resend(&world->facts));
 }
 
 /* The upstream has another URL since it was sent: who is there now has never seen the key. */
@@ -169,9 +168,9 @@ static void another_service_knows_no_key(void **state)
 	struct world *world = *state;
 
 	give_key(world);
-	assert_true(plan_may_resend(&world->facts));
+	assert_true(next_may_resend(&world->facts));
 	world->request.key_place = STR("header Idempotency-Key https://b.test");
-	assert_false(plan_may_resend(&world->facts));
+	assert_false(next_may_resend(&world->facts));
 }
 
 static void without_its_request_nothing_is_sent(void **state)
@@ -180,7 +179,7 @@ static void without_its_request_nothing_is_sent(void **state)
 
 	give_key(world);
 	world->request.method = STR("");
-	assert_false(plan_may_resend(&world->facts));
+	assert_false(next_may_resend(&world->facts));
 }
 
 static void a_natural_one_is_sent_again_when_it_is_wished(void **state)
@@ -190,9 +189,9 @@ static void a_natural_one_is_sent_again_when_it_is_wished(void **state)
 	world->action.is_natural = true;
 	world->operation.sent_ms = NOW - 10000 * HOUR;
 	world->request.key_place = STR("none https://a.test");
-	assert_int_equal(plan_first(&world->facts), PLAN_NOTHING);
-	world->facts.is_wished = true;
-	assert_int_equal(plan_first(&world->facts), PLAN_RESEND);
+	assert_int_equal(next_action(&world->facts).step, NEXT_OPERATOR);
+	world->facts.trigger = TRIGGER_RETRY;
+	assert_int_equal(next_action(&world->facts).step, NEXT_RESEND);
 }
 
 /* What it does there would be another effect. */
@@ -201,34 +200,36 @@ static void a_natural_one_is_not_sent_elsewhere(void **state)
 	struct world *world = *state;
 
 	world->action.is_natural = true;
-	world->facts.is_wished = true;
+	world->facts.trigger = TRIGGER_RETRY;
 	world->request.key_place = STR("none https://b.test");
-	assert_int_equal(plan_first(&world->facts), PLAN_NOTHING);
+	assert_int_equal(next_action(&world->facts).step, NEXT_OPERATOR);
 	world->request.key_place = STR("");
-	assert_int_equal(plan_first(&world->facts), PLAN_NOTHING);
+	assert_int_equal(next_action(&world->facts).step, NEXT_OPERATOR);
 }
 
 static void an_absence_counts_once_it_is_late_enough(void **state)
 {
 	struct world *world = *state;
-	int64_t from_ms = 0;
 
 	give_probe(world);
-	assert_false(plan_absence_counts(&world->facts, NOW - 50001, &from_ms));
-	assert_true(plan_absence_counts(&world->facts, NOW - 50000, &from_ms));
-	assert_int_equal(from_ms, NOW - 50000);
+	world->facts.probe = PROBE_EMPTY;
+	world->facts.probed_ms = NOW - 50001;
+	assert_int_equal(next_action(&world->facts).step, NEXT_WAIT);
+	assert_int_equal(next_action(&world->facts).at_ms, NOW - 50000);
+	world->facts.probed_ms = NOW - 50000;
+	assert_int_equal(next_action(&world->facts).step, NEXT_RECORD_ABSENCE);
+	world->facts.probe_age_ms = 1;
+	assert_int_equal(next_action(&world->facts).cause, CAUSE_STALE_RESPONSE);
 }
 
 /* Time that has not passed, since the clock was set forward, is not waited for the less. */
 static void an_absence_counts_by_time_that_has_passed(void **state)
 {
 	struct world *world = *state;
-	int64_t from_ms = 0;
 
 	give_probe(world);
 	world->facts.gained_ms = 55000;
-	assert_false(plan_absence_counts(&world->facts, NOW, &from_ms));
-	assert_int_equal(from_ms, NOW + 5000);
+	assert_int_equal(next_settled_ms(&world->facts), NOW + 5000);
 }
 
 static void pauses_double_up_to_ten_minutes(void **state)
@@ -375,7 +376,7 @@ enum {
 	RESENT = 1 << 12,
 };
 
-static enum plan_send forecast(struct world world, enum operation_state state, unsigned has)
+static enum next_send forecast(struct world world, enum operation_state state, unsigned has)
 {
 	struct store_operation *write = &world.operation;
 
@@ -383,7 +384,7 @@ static enum plan_send forecast(struct world world, enum operation_state state, u
 		give_key(&world);
 	world.action.name = write->action = STR("pay");
 	world.action.contract = CONTRACT_BUSINESS_KEY;
-	world.action.downstream_key = world.policy.downstream_key;
+	world.action.downstream_key = world.facts.policy.downstream_key;
 	world.action.downstream_key.is_retry_only = has & ON_RETRY;
 	world.action.downstream_key.is_profiles = has & PROFILE;
 	world.settings.actions = &world.action;
@@ -402,7 +403,8 @@ static enum plan_send forecast(struct world world, enum operation_state state, u
 	write->epoch = has & REJECTED ? 2 : 1;
 	write->answer.status = has & REJECTED ? 400 : 500;
 	write->job.accepted_ms = has & JOB ? NOW : 0;
-	return plan_will_send(&world.settings, write, &world.request, NOW);
+	write->request = &world.request;
+	return next_action_of(&world.settings, write, NOW).send;
 }
 
 /* Those with a probe are in tests/blackbox/contract/test_will_send.py. */
@@ -411,7 +413,7 @@ static void forecast_follows_the_rules_for_sending(void **state)
 	static const struct {
 		enum operation_state state;
 		unsigned has;
-		enum plan_send send;
+		enum next_send send;
 	} rows[] = {
 		{STATE_UNKNOWN, 0, SEND_NEVER},
 		{STATE_UNKNOWN, KEY, SEND_PLANNED},
@@ -422,7 +424,7 @@ static void forecast_follows_the_rules_for_sending(void **state)
 		{STATE_UNKNOWN, KEY | STOPPED, SEND_NEVER},
 		{STATE_UNKNOWN, KEY | GIVEN_UP, SEND_NEVER},
 		{STATE_UNKNOWN, KEY | JOB, SEND_NEVER},
-		{STATE_UNKNOWN, KEY | VERSION_1, SEND_NEVER},
+		{STATE_UNKNOWN, KEY | VERSION_1, SEND_PLANNED},
 		{STATE_UNKNOWN, KEY | PROFILE, SEND_PLANNED},
 		{STATE_UNKNOWN, KEY | PROFILE | SDK_KEY, SEND_NEVER},
 		{STATE_UNKNOWN, KEY | PROFILE | SDK_KEY | OUTBOX, SEND_PLANNED},

@@ -12,15 +12,16 @@ static bool may_resend(struct str action, bool is_retry)
 	const struct policy policy = {
 		.settings = &settings,
 		.downstream_key = {.header = STR("Idempotency-Key"), .for_ms = HOUR_MS}};
-	const struct store_operation operation = {.action = action, .sent_ms = HOUR_MS};
 	const struct store_request request = {
 		.method = STR("POST"), .key_place = STR("header Idempotency-Key https://a.test")};
+	const struct store_operation operation = {
+		.action = action, .sent_ms = HOUR_MS, .request = &request};
 
-	return plan_may_resend(&(struct plan_facts){.policy = &policy,
-						    .operation = &operation,
-						    .request = &request,
-						    .now_ms = HOUR_MS + 1,
-						    .is_wished = is_retry});
+	return next_may_resend(
+		&(struct next_facts){.policy = policy,
+				     .operation = &operation,
+				     .now_ms = HOUR_MS + 1,
+				     .trigger = is_retry ? TRIGGER_RETRY : TRIGGER_SCHEDULE});
 }
 
 static void a_write_without_an_action_awaits_its_retry(void **state)

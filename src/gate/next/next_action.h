@@ -1,0 +1,151 @@
+/*
+ * What happens next to an operation, when, and by whom. Pure; any thread.
+ *
+ * The reconciler carries out the result, and everything that users see only words it.
+ * All times are Unix times.
+ */
+#ifndef GATE_NEXT_ACTION_H
+#define GATE_NEXT_ACTION_H
+
+#include "gate/next/retry_after.h"
+#include "store/record.h"
+
+/* What started the reconciliation attempt that asks. */
+enum next_trigger {
+	TRIGGER_NONE, /* the operation is only shown */
+	TRIGGER_SCHEDULE,
+	TRIGGER_RETRY,
+	TRIGGER_PROBE_ONLY, /* see background_probe() */
+	TRIGGER_OPERATOR,   /* op resolve --probe */
+};
+
+/* What that attempt's probe has returned. A hit that may be trusted needs no decision. */
+enum probe_result {
+	PROBE_NOT_RUN,
+	PROBE_INCONCLUSIVE,
+	PROBE_EMPTY,
+	PROBE_FOUND_FAILURE, /* which may be an earlier operation's */
+};
+
+/* All borrowed. */
+struct next_facts {
+	struct policy policy;
+	const struct store_operation *operation;
+	struct str user_agent; /* stands in for operation->request, if that was not read */
+	int64_t now_ms;
+	bool expects_late_probe; /* it has no stored search, but the reconciler will derive one */
+
+	/* Only the reconciler has these. */
+	enum next_trigger trigger;
+	enum probe_result probe;
+	int64_t probed_ms;	/* when the probe began */
+	int64_t probe_age_ms;	/* how old a cache said its response was */
+	const char *finish_end; /* why `finish` must end; or NULL */
+	bool must_not_send;	/* the gateway is stopping, or the probe was rate-limited */
+	int64_t gained_ms;	/* the clock was set forward by this since it became unknown */
+	int64_t lost_ms;	/* and back by this since it was first sent */
+	int64_t trusted_ms;	/* see struct steps */
+};
+
+enum next_step {
+	NEXT_NOTHING,
+
+	/* By the gateway. */
+	NEXT_DISPATCH, /* send it from the queue */
+	NEXT_AWAIT_RESPONSE,
+	NEXT_POLL,
+	NEXT_PROBE,
+	NEXT_RESEND, /* the upstream deduplicates it */
+	NEXT_WAIT,   /* and then start again */
+
+	/* By the gateway, directly after a probe. */
+	NEXT_FINISH, /* send it, because it is absent */
+	NEXT_RECORD_ABSENCE,
+	NEXT_RECORD_FAILURE,
+
+	/* By others. */
+	NEXT_CLIENT_RETRY,
+	NEXT_APPROVER,
+	NEXT_OPERATOR,
+	NEXT_STEP_COUNT,
+};
+
+/* Why a probe or its result was not used. */
+enum next_cause {
+	CAUSE_NONE,
+	CAUSE_RETRY_AFTER,
+	CAUSE_BEFORE_SETTLE,
+	CAUSE_STALE_RESPONSE,
+	CAUSE_JOB_NOT_FOUND,
+	CAUSE_RESEND_REJECTED,
+	CAUSE_OUT_OF_ATTEMPTS, /* with NEXT_RECORD_ABSENCE: the outbox does not send it again */
+};
+
+/* Whether the gateway sends the write without its client's retry or an operator's decision. */
+enum next_send {
+	SEND_NEVER,
+	SEND_IF_INCONCLUSIVE, /* its probe may first prove it absent, and leave it to its client */
+	SEND_PLANNED,	      /* it is queued or being sent, or is sent if it is missing */
+};
+
+struct next_action {
+	enum next_step step;
+	enum next_cause cause;
+	int64_t at_ms; /* 0: no time is set. After NEXT_WAIT: when its cause ends, if it does */
+
+	/* The rest is only set with TRIGGER_NONE. */
+	enum next_send send;
+	int64_t finish_by_ms; /* the deadline of a write that is being finished; or 0 */
+
+	/* For the client. */
+	int64_t recovery_ms; /* if unknown: how long until a retry gets further; -1: it does not */
+};
+
+struct next_action next_action(const struct next_facts *facts);
+
+/* The facts of an operation that is only shown. */
+struct next_facts next_facts_of(const struct settings *settings,
+				const struct store_operation *operation, int64_t now_ms);
+struct next_action next_action_of(const struct settings *settings,
+				  const struct store_operation *operation, int64_t now_ms);
+
+/* Parts of that decision. The reconciler checks them again just before it sends, or to back off. */
+
+bool next_can_probe(const struct next_facts *facts);
+
+/*
+ * Whether a scheduled attempt uses a probe that was added after the write. An edit of the file
+ * alone decides nothing, so that an operator can try the new probe first. A retry's use of it does.
+ */
+bool next_keeps_late_probe(const struct store_operation *operation);
+
+/* Would the upstream deduplicate a resend, by its key or because the write is idempotent? */
+bool next_may_resend(const struct next_facts *facts);
+
+/* Would it reject a resend as a repeat, after which the probe can fetch the result? */
+bool next_may_resend_after_probe(const struct next_facts *facts);
+
+/* From when an empty search proves the write absent. */
+int64_t next_settled_ms(const struct next_facts *facts);
+
+/*
+ * After a probe has proved it absent, does the rejection of its next attempt fail the write? Not if
+ * the upstream deduplicates, where a rejection can mean that the first attempt has arrived.
+ */
+bool next_trusts_absence(const struct policy *policy, const struct store_operation *operation);
+
+/* Until when it is being finished; 0 if it is not, or `action` is NULL or has lost the setting. */
+int64_t finish_deadline_ms(const struct action *action, const struct store_operation *write);
+
+/* For a write that is being finished: why that must end, as a literal; or NULL. */
+const char *finish_obstacle(const struct action *action, const struct store_operation *write,
+			    int64_t now_ms);
+
+/* Whether the profile that the operation was claimed under says something else by now. */
+bool plan_has_other_profile(const struct policy *policy, const struct store_operation *operation);
+
+/* The operation's probe, still to be template_finish()ed. NULL, or why it does not run. */
+const char *plan_question(const struct policy *policy, const struct store_operation *operation,
+			  struct str *out_question);
+
+#endif
