@@ -79,6 +79,14 @@ static inline int64_t origin_principal(const struct store_origin *origin,
 	return hasher_end_number(&hasher);
 }
 
+/* Why this gateway could not send an operation or poll its job right now. */
+enum send_obstacle {
+	OBSTACLE_NONE,
+	OBSTACLE_DORMANT, /* see background_is_dormant() */
+	OBSTACLE_NO_UPSTREAM,
+	OBSTACLE_DISCONNECTED, /* its MCP server */
+};
+
 /* One operation as the ledger has it. */
 struct store_operation {
 	struct operation_id id;
@@ -114,14 +122,14 @@ struct store_operation {
 	bool was_uncertain; /* an attempt may have executed; only an operator clears this */
 	int64_t tenant;	    /* digest of its tenant-selecting headers; 0: not recorded */
 	struct store_origin origin;
-	struct str header_digests; /* of its first request; empty: not recorded */
-	struct str refusal;	   /* failed, and a retry may correct it: see correctable.h */
-	bool is_corrected;	   /* a corrected retry has taken over its key; out: find, list */
-	bool was_denied;	   /* by an approver; out: find, list */
-	bool blocks_nothing;	   /* it is unknown, but needs no operator; out: find, list */
-	bool is_version_2;	   /* it has rules, and a version 2 file claimed it; out */
-	const char *obstacle;	   /* why it is stalled, or NULL. In: settle; set by admin */
-	bool will_send;		   /* never stored: see next_action() */
+	struct str header_digests;   /* of its first request; empty: not recorded */
+	struct str refusal;	     /* failed, and a retry may correct it: see correctable.h */
+	bool is_corrected;	     /* a corrected retry has taken over its key; out: find, list */
+	bool was_denied;	     /* by an approver; out: find, list */
+	bool blocks_nothing;	     /* it is unknown, but needs no operator; out: find, list */
+	bool is_version_2;	     /* it has rules, and a version 2 file claimed it; out */
+	bool is_stalled;	     /* in: settle. Read it with record_is_stalled() */
+	enum send_obstacle obstacle; /* never stored: the admin API adds it */
 
 	/* Only in version 2; see enum rule_flag. */
 	bool is_suspended, is_unacknowledged, was_sent_in_background, is_reported;

@@ -143,7 +143,7 @@ static void found(struct store_command *command)
 	api_json_begin(&json, &body);
 	approval_found_json(&json, command,
 			    gate_settings_of(call->admin->gate, &command->operation),
-			    api_viewer(call));
+			    env_wall_ms(call->admin->gate->env), api_viewer(call));
 	api_json_end(call, 200, &body);
 }
 

@@ -15,7 +15,6 @@
 #include "gate/project.h"
 #include "gate/query.h"
 #include "gate/view/operation_json.h"
-#include "store/logic/rules.h"
 
 #include <stdio.h>
 #include <sys/param.h>
@@ -124,7 +123,7 @@ static void found(struct store_command *command)
 	api_json_begin(&json, &body);
 	operation_found_json(&json, command,
 			     gate_settings_of(call->admin->gate, &command->operation),
-			     api_viewer(call));
+			     env_wall_ms(call->admin->gate->env), api_viewer(call));
 	api_json_end(call, 200, &body);
 }
 
@@ -283,9 +282,8 @@ static void considered(struct store_command *command)
 		return;
 	}
 	settings = gate_settings_of(gate, &seen.operation);
-	if (decision->kind == DECISION_CANCEL && record_is_stoppable(&seen.operation) &&
-	    (seen.operation.is_dispatched || record_is_finishing(&seen.operation) ||
-	     next_action_of(settings, &seen.operation, env_wall_ms(gate->env)).send))
+	if (decision->kind == DECISION_CANCEL &&
+	    next_action_of(settings, &seen.operation, env_wall_ms(gate->env)).cancel_only_stops)
 		decision->kind = DECISION_STOP;
 	if (decision->kind == DECISION_STOP && decision->blocks_retries) {
 		api_problem(

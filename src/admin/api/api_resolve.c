@@ -7,7 +7,6 @@
 #include "admin/api/decision.h"
 #include "gate/background/background.h"
 #include "gate/background/probe_resolution.h"
-#include "gate/next/next_action.h"
 #include "gate/project.h"
 #include "gate/view/operation_json.h"
 
@@ -64,14 +63,11 @@ static void report(struct api_call *call, const char *result,
 	}
 	bulk->warning = bulk->verdict = NULL;
 	if (operation && (bulk->is_dry_run || bulk->probes)) {
-		const struct settings *settings = gate_settings_of(call->admin->gate, operation);
-		struct store_operation shown = *operation;
+		const struct gate *gate = call->admin->gate;
 
-		shown.will_send =
-			next_action_of(settings, &shown, env_wall_ms(call->admin->gate->env))
-				.send == SEND_PLANNED;
 		json_name(json, "operation");
-		operation_listed_json(json, &shown, settings, api_viewer(call));
+		operation_listed_json(json, operation, gate_settings_of(gate, operation),
+				      env_wall_ms(gate->env), api_viewer(call));
 	}
 	json_close_object(json);
 	arena_fini(&bulk->step);

@@ -148,54 +148,20 @@ bool api_read_filter(struct api_call *call, struct str query)
 	return !wrong && api_keep_to_scope(call);
 }
 
-#define DORMANT "the gateway sends nothing until a run or an MCP wrapper uses it"
-
-/* Why the gateway does not send a write that it should; or NULL. */
-static const char *obstacle_of_unknown(const struct gate *gate, const struct action *action,
-				       const struct store_operation *operation)
+static enum send_obstacle obstacle_of(struct gate *gate, const struct settings *settings,
+				      const struct store_operation *operation)
 {
-	int64_t now_ms = env_wall_ms(gate->env);
-
-	if (background_is_dormant(gate) && operation->will_send)
-		return DORMANT;
-	return record_is_finishing(operation)
-		       ? finish_obstacle(action, operation, now_ms - OVERDUE_AFTER_MS)
-		       : NULL;
-}
-
-/* NULL if the operation only waits for its turn. */
-static const char *obstacle_of(struct gate *gate, const struct store_operation *operation)
-{
-	const struct settings *settings = gate_settings_of(gate, operation);
 	const struct settings_upstream *upstream =
 		adoption_upstream(gate, settings, operation->upstream);
 
-	if (operation->state == STATE_UNKNOWN)
-		return obstacle_of_unknown(gate, operation_action(settings, operation), operation);
-	if (!record_is_overdue(operation, env_wall_ms(gate->env)))
-		return NULL;
-	if (record_awaits_retry(operation))
-		return record_is_stalled(operation)
-			       ? NULL
-			       : "a probe found nothing, and no retry has sent it since; a write "
-				 "with another idempotency key may have replaced it";
-	if (!upstream)
-		return "no loaded file declares its upstream or MCP server";
-	if (!operation->is_version_2)
-		return NULL;
-	if (background_is_dormant(gate) && operation->state == STATE_QUEUED)
-		return DORMANT;
-	return transport_reaches(gate, settings, (size_t)(upstream - settings->upstreams))
-		       ? NULL
-		       : "its MCP server is not connected";
-}
-
-/* Of one that the store's filter_blocking has selected. */
-static bool needs_operator(const struct gate *gate, const struct store_operation *operation)
-{
-	if (operation->state == STATE_UNKNOWN && !record_is_finishing(operation))
-		return !gate_leaves_to_client(gate, operation);
-	return operation->obstacle || operation->is_unfinished || record_is_stalled(operation);
+	if (!upstream && operation->state != STATE_UNKNOWN)
+		return OBSTACLE_NO_UPSTREAM;
+	if (background_is_dormant(gate) && operation->state != STATE_RUNNING)
+		return OBSTACLE_DORMANT; /* jobs are polled all the same */
+	return upstream && !transport_reaches(gate, settings,
+					      (size_t)(upstream - settings->upstreams))
+		       ? OBSTACLE_DISCONNECTED
+		       : OBSTACLE_NONE;
 }
 
 void api_find_obstacles(struct api_call *call)
@@ -207,23 +173,18 @@ void admin_find_obstacles(struct gate *gate, struct store_command *command)
 {
 	size_t kept = 0;
 
-	if (command->kind == STORE_FIND && command->result == 0) {
-		command->operation.will_send =
-			next_action_of(gate_settings_of(gate, &command->operation),
-				       &command->operation, env_wall_ms(gate->env))
-				.send == SEND_PLANNED;
-		command->operation.obstacle = obstacle_of(gate, &command->operation);
-	}
+	if (command->kind == STORE_FIND && command->result == 0)
+		command->operation.obstacle = obstacle_of(
+			gate, gate_settings_of(gate, &command->operation), &command->operation);
 	if (command->kind != STORE_LIST || command->result != 0)
 		return;
 	for (size_t i = 0; i < command->list.found_count; i++) {
 		struct store_operation *operation = &command->list.found[i];
+		const struct settings *settings = gate_settings_of(gate, operation);
 
-		operation->will_send = next_action_of(gate_settings_of(gate, operation), operation,
-						      env_wall_ms(gate->env))
-					       .send == SEND_PLANNED;
-		operation->obstacle = obstacle_of(gate, operation);
-		if (!command->list.filter_blocking || needs_operator(gate, operation))
+		operation->obstacle = obstacle_of(gate, settings, operation);
+		if (!command->list.filter_blocking ||
+		    next_action_of(settings, operation, env_wall_ms(gate->env)).needs_operator)
 			command->list.found[kept++] = *operation;
 	}
 	command->list.found_count = kept;

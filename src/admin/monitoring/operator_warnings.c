@@ -9,6 +9,7 @@
 
 #include "admin/api/api.h"
 #include "base/err.h"
+#include "gate/project.h"
 #include "gate/view/pending_json.h"
 
 #include <stdlib.h>
@@ -91,11 +92,14 @@ static bool remember(struct operator_warnings *it, const struct store_operation 
 	return true;
 }
 
-static struct str cause_of(struct store_operation write)
+static struct str cause_of(const struct gate *gate, struct store_operation write)
 {
+	const struct next_action next =
+		next_action_of(gate_settings_of(gate, &write), &write, env_wall_ms(gate->env));
+
 	write.reason = STR(""); /* it may quote a response */
-	if (write.state != STATE_UNKNOWN || write.obstacle || write.is_unfinished)
-		return stall_cause(&write);
+	if (next.stall)
+		return stall_text(&write, &next);
 	return record_is_scheduled(&write)
 		       ? STR("its outcome is unknown, and still being reconciled")
 		       : STR("its outcome is unknown");
@@ -128,7 +132,7 @@ static void warn(struct operator_warnings *it, const struct store_operation *wri
 	log_text(&line, "state", operation_state_name(write->state));
 	if (write->action.len)
 		log_str(&line, "action", write->action);
-	log_str(&line, "why", cause_of(*write));
+	log_str(&line, "why", cause_of(it->gate, *write));
 	log_text(&line, "next", next);
 	log_end(&line);
 }

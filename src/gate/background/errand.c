@@ -564,7 +564,7 @@ static void settle(struct errand *errand)
 	if (errand->is_stalled && errand->event == EVENT_NOT_SENT &&
 	    errand->operation->is_version_2) {
 		command->operation.reason = errand->reason;
-		command->operation.obstacle = errand->reason.at;
+		command->operation.is_stalled = true;
 	}
 	if (errand->event == EVENT_SUCCEEDED && errand->policy.action &&
 	    errand->policy.action->probe.values)

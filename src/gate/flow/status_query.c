@@ -113,9 +113,6 @@ static void answer(struct status_query *query)
 				concealment_apply(&command->list.found[i]);
 		}
 	} else {
-		command->operation.will_send = next_action_of(query->generation->settings,
-							      &command->operation, now_ms(query))
-						       .send == SEND_PLANNED;
 		conceal_found(query);
 	}
 	query->answer(query);

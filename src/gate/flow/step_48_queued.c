@@ -5,7 +5,6 @@
  * wait, its end. Whoever made it is told how it was made, however fast the dispatcher is meanwhile;
  * others how it stands, and where it has ended by the time we look, that end.
  */
-#include "gate/flow/declared/promise.h"
 #include "gate/flow/request.h"
 #include "gate/view/operation_json.h"
 
@@ -93,11 +92,10 @@ static bool write_report(struct request *request)
 {
 	struct json_writer json;
 
-	request->command.operation.will_send = promise_will_send(request) == SEND_PLANNED;
 	buf_init(&request->report, REPORT_MAX);
 	json_writer_init(&json, &request->report);
 	operation_found_json(&json, &request->command, request->generation->settings,
-			     VIEWER_CALLER);
+			     env_wall_ms(request->loop->env), VIEWER_CALLER);
 	request->result.body = buf_str(&request->report);
 	return !request->report.is_spoiled;
 }

@@ -89,15 +89,17 @@ static void answer_problem(struct status_query *inquiry, enum problem problem, c
 static void answer_operation(struct status_query *inquiry)
 {
 	const struct store_command *command = &inquiry->command;
+	const struct settings *settings = inquiry->generation->settings;
+	int64_t now_ms = env_wall_ms(inquiry->worker->gate->env);
 	struct json_writer json;
 	struct buf body;
 
 	buf_init(&body, STATUS_BODY_MAX);
 	json_writer_init(&json, &body);
 	if (command->kind == STORE_FIND)
-		operation_found_json(&json, command, inquiry->generation->settings, VIEWER_CALLER);
+		operation_found_json(&json, command, settings, now_ms, VIEWER_CALLER);
 	else
-		operation_json(&json, &command->operation, NULL, 0, true);
+		operation_listed_json(&json, &command->operation, settings, now_ms, VIEWER_CALLER);
 	answer(inquiry, JSON_HEADERS, &body);
 }
 
@@ -175,7 +177,8 @@ static void answer_list(struct status_query *inquiry)
 	buf_init(&body, STATUS_BODY_MAX);
 	json_writer_init(&json, &body);
 	json_open_object(&json);
-	operation_list_json(&json, &inquiry->command, true);
+	operation_list_json(&json, &inquiry->command, inquiry->generation->settings,
+			    env_wall_ms(inquiry->worker->gate->env));
 	tell_protection(inquiry, &json);
 	json_close_object(&json);
 	answer(inquiry, JSON_HEADERS, &body);

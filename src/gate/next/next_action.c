@@ -20,6 +20,7 @@
 #include "core/rules/recovery_record.h"
 #include "core/token.h"
 #include "gate/caller/random_key.h"
+#include "gate/problem.h"
 #include "gate/profile_key.h"
 #include "gate/project.h"
 #include "gate/upstream/forward.h"
@@ -33,13 +34,15 @@ enum { MARKER_ATTEMPTS_MAX = 6, MARKER_RESENDS_FOR_MS = 60 * 60 * 1000 };
 
 /* A client's retry starts an attempt of its own, so it need not sit out a long backoff. */
 enum { RECOVERY_WAIT_MS = 5000, RECOVERY_WAIT_MAX_MS = 30 * 1000 };
+enum { WAIT_AFTER_S = 2 };
 
 static struct next_action step_of_state(const struct next_facts *facts);
 static struct next_action reconcile(const struct next_facts *facts);
 static struct next_facts next_attempt(const struct next_facts *facts);
 static enum next_send will_send(const struct next_facts *facts);
-static int64_t recovery_ms(const struct next_facts *facts);
-static bool has_search(const struct store_operation *write);
+static void advise_client(const struct next_facts *facts, struct next_action *next);
+static void advise_operator(const struct next_facts *facts, struct next_action *next);
+static enum next_exemption exemption_of(const struct next_facts *facts);
 static bool was_rejected(const struct next_facts *facts);
 static bool relies_on_key(const struct next_facts *facts);
 
@@ -54,7 +57,8 @@ struct next_action next_action(const struct next_facts *facts)
 	next = step_of_state(facts);
 	next.send = will_send(facts);
 	next.finish_by_ms = finish_deadline_ms(facts->policy.action, facts->operation);
-	next.recovery_ms = recovery_ms(facts);
+	advise_client(facts, &next);
+	advise_operator(facts, &next);
 	return next;
 }
 
@@ -129,7 +133,7 @@ static struct next_action step_of_unknown(const struct next_facts *facts)
 				 time_add(write->updated_ms, action->unique.hold_ms));
 	if (is_sent_by_retry(facts))
 		return action_of(NEXT_CLIENT_RETRY, CAUSE_NONE, 0);
-	return action_of(write->blocks_nothing ? NEXT_NOTHING : NEXT_OPERATOR, CAUSE_NONE, 0);
+	return action_of(exemption_of(facts) ? NEXT_NOTHING : NEXT_OPERATOR, CAUSE_NONE, 0);
 }
 
 static struct next_action step_of_state(const struct next_facts *facts)
@@ -367,6 +371,143 @@ static int64_t recovery_ms(const struct next_facts *facts)
 	return asked_ms > 0 || -settle_ms < facts->policy.settings->notify.unknown_after_ms
 		       ? next_ms
 		       : -1;
+}
+
+/* A new key is safe only if the write certainly had no effect. */
+static enum advice advice_after_end(const struct store_operation *write)
+{
+	if (write->was_denied || write->blocks_retries)
+		return ADVICE_HUMAN;
+	if (write->is_corrected || write->state == STATE_COMPLETED)
+		return ADVICE_STOP; /* after a correction, the key's newest operation decides */
+	if (write->is_suspended && record_is_replaced(write))
+		return ADVICE_SAME_KEY; /* a new key would repeat its replacement */
+	if (write->state == STATE_FAILED && write->write_count)
+		return ADVICE_QUERY; /* a new key would repeat its HTTP writes */
+	/* Without a probe's or an operator's decision, such a status proves nothing. */
+	return outcome_is_inconclusive(write->answer.status) && !write->decided_by.len
+		       ? ADVICE_HUMAN
+		       : ADVICE_NEW_KEY;
+}
+
+static enum advice advice_of(const struct next_facts *facts, enum next_step step)
+{
+	const struct store_operation *write = facts->operation;
+
+	if (operation_is_terminal(write->state))
+		return advice_after_end(write);
+	if (step == NEXT_CLIENT_RETRY || (step == NEXT_DISPATCH && write->answer.status == 401))
+		return ADVICE_SAME_KEY;
+	if (write->state != STATE_UNKNOWN)
+		return ADVICE_WAIT;
+	if (is_sent_after_hold(facts) || is_sent_by_retry(facts))
+		return ADVICE_SAME_KEY; /* even while the gateway probes */
+	return step == NEXT_OPERATOR || step == NEXT_NOTHING ? ADVICE_HUMAN : ADVICE_QUERY;
+}
+
+static void advise_client(const struct next_facts *facts, struct next_action *next)
+{
+	next->advice = advice_of(facts, next->step);
+	next->recovery_ms = recovery_ms(facts);
+	if (is_sent_after_hold(facts))
+		next->advice_after_s =
+			(int)MIN((facts->policy.action->unique.hold_ms + 999) / 1000, INT32_MAX);
+	else if (next->step == NEXT_APPROVER)
+		next->advice_after_s = problem_kind(PROBLEM_APPROVAL_PENDING)->after_s;
+	else if (next->advice == ADVICE_WAIT)
+		next->advice_after_s = WAIT_AFTER_S;
+	else if (next->advice == ADVICE_QUERY && facts->operation->state == STATE_UNKNOWN)
+		next->advice_after_s = RECOVERY_WAIT_MS / 1000;
+}
+
+static enum next_exemption exemption_of(const struct next_facts *facts)
+{
+	const struct store_operation *write = facts->operation;
+
+	if (!write->blocks_nothing)
+		return record_is_left_to_client(write, facts->policy.action) ? EXEMPT_TOOL_ERROR
+									     : EXEMPT_NONE;
+	if (record_is_superseded(write))
+		return EXEMPT_LATER_SUCCESS;
+	if (blocking_of(write).kind == BLOCKING_IDEMPOTENT)
+		return EXEMPT_IDEMPOTENT;
+	return blocking_of(write).kind == BLOCKING_REPEATED ? EXEMPT_REPEATED
+							    : EXEMPT_REPEAT_WINDOW;
+}
+
+/* STALL_NONE if it only waits for its turn. */
+static enum next_stall stall_of_overdue(const struct store_operation *write)
+{
+	if (record_awaits_retry(write))
+		return record_is_stalled(write) ? STALL_NONE : STALL_NEVER_RETRIED;
+	if (write->obstacle == OBSTACLE_NO_UPSTREAM)
+		return STALL_NO_UPSTREAM;
+	if (!write->is_version_2 || !write->obstacle)
+		return STALL_NONE;
+	return write->obstacle == OBSTACLE_DORMANT ? STALL_DORMANT : STALL_DISCONNECTED;
+}
+
+static enum next_stall stall_of(const struct next_facts *facts, const struct next_action *next)
+{
+	const struct store_operation *write = facts->operation;
+
+	if (write->state == STATE_UNKNOWN && write->obstacle == OBSTACLE_DORMANT &&
+	    next->send == SEND_PLANNED)
+		return STALL_DORMANT;
+	if (next->finish_end)
+		return STALL_FINISH_OVERDUE;
+	if (record_is_overdue(write, facts->now_ms) && stall_of_overdue(write))
+		return stall_of_overdue(write);
+	if (write->is_unfinished)
+		return STALL_GIVEN_UP;
+	if (!record_is_stalled(write))
+		return STALL_NONE;
+	if (!record_is_suspended(write))
+		return STALL_NO_PROGRESS;
+	if (write->is_dispatched)
+		return STALL_UNAUTHORIZED;
+	return str_equal(write->decided_by, STR("probe")) ? STALL_ABSENT_AFTER_RELEASE
+							  : STALL_LOCK_TAKEN;
+}
+
+static unsigned remedies_of(const struct next_facts *facts)
+{
+	const struct store_operation *write = facts->operation;
+	unsigned stop = record_is_finishing(write) ? REMEDY_CANCEL : 0;
+	bool is_blocked = record_is_overdue(write, facts->now_ms) && stall_of_overdue(write);
+
+	switch (write->state) {
+	case STATE_AWAITING_APPROVAL:
+		return REMEDY_APPROVE | REMEDY_DENY | REMEDY_CANCEL;
+	case STATE_QUEUED:
+		return REMEDY_CANCEL | (write->is_suspended && !is_blocked ? REMEDY_SEND : 0);
+	case STATE_RUNNING:
+		return write->job.accepted_ms ? REMEDY_RESOLVE : stop;
+	case STATE_UNKNOWN:
+		return REMEDY_RESOLVE | stop;
+	default:
+		return write->is_unfinished ? REMEDY_DISMISS : 0;
+	}
+}
+
+static void advise_operator(const struct next_facts *facts, struct next_action *next)
+{
+	const struct store_operation *write = facts->operation;
+	bool is_unknown = write->state == STATE_UNKNOWN, is_finishing = record_is_finishing(write);
+
+	next->if_not_executed = step_once_absent(write, ACTOR_OPERATOR);
+	next->cancel_only_stops =
+		record_is_stoppable(write) &&
+		(write->is_dispatched || is_finishing || next->send != SEND_NEVER);
+	next->exemption = is_unknown ? exemption_of(facts) : EXEMPT_NONE;
+	if (next->exemption)
+		return;
+	if (is_unknown && is_finishing)
+		next->finish_end = finish_obstacle(facts->policy.action, write,
+						   facts->now_ms - OVERDUE_AFTER_MS);
+	next->stall = stall_of(facts, next);
+	next->remedies = remedies_of(facts);
+	next->needs_operator = next->stall || (is_unknown && !is_finishing);
 }
 
 /* -- 5. when a resend is safe, and when a probe's result counts -------------------- */

@@ -88,6 +88,41 @@ enum next_send {
 	SEND_PLANNED,	      /* it is queued or being sent, or is sent if it is missing */
 };
 
+/* Why an unknown write needs no operator. */
+enum next_exemption {
+	EXEMPT_NONE,
+	EXEMPT_TOOL_ERROR,
+	EXEMPT_LATER_SUCCESS,
+	EXEMPT_IDEMPOTENT,
+	EXEMPT_REPEATED,
+	EXEMPT_REPEAT_WINDOW,
+};
+
+/* Why a write needs an operator, apart from an unknown outcome. */
+enum next_stall {
+	STALL_NONE,
+	STALL_DORMANT,
+	STALL_NO_UPSTREAM,
+	STALL_DISCONNECTED,
+	STALL_NEVER_RETRIED,
+	STALL_FINISH_OVERDUE, /* next_action.finish_end says why it should have ended */
+	STALL_GIVEN_UP,	      /* the gateway left it unmade, in whatever state */
+	STALL_NO_PROGRESS,    /* the operation's reason says why */
+	STALL_UNAUTHORIZED,
+	STALL_ABSENT_AFTER_RELEASE,
+	STALL_LOCK_TAKEN,
+};
+
+/* The operator's decisions that can end an operation. */
+enum next_remedy {
+	REMEDY_APPROVE = 1 << 0,
+	REMEDY_DENY = 1 << 1,
+	REMEDY_SEND = 1 << 2,
+	REMEDY_CANCEL = 1 << 3,
+	REMEDY_RESOLVE = 1 << 4,
+	REMEDY_DISMISS = 1 << 5,
+};
+
 struct next_action {
 	enum next_step step;
 	enum next_cause cause;
@@ -98,7 +133,18 @@ struct next_action {
 	int64_t finish_by_ms; /* the deadline of a write that is being finished; or 0 */
 
 	/* For the client. */
+	enum advice advice;
+	int advice_after_s;
 	int64_t recovery_ms; /* if unknown: how long until a retry gets further; -1: it does not */
+
+	/* For an operator. */
+	bool needs_operator;
+	enum next_exemption exemption;
+	enum next_stall stall;
+	const char *finish_end;
+	unsigned remedies;		/* enum next_remedy */
+	enum next_step if_not_executed; /* with REMEDY_RESOLVE: after op resolve --did-not */
+	bool cancel_only_stops; /* op cancel ends the gateway's sending, but not the operation */
 };
 
 struct next_action next_action(const struct next_facts *facts);

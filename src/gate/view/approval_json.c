@@ -585,7 +585,7 @@ static void write_identical(struct json_writer *json, const struct store_identic
 }
 
 void approval_found_json(struct json_writer *json, const struct store_command *find,
-			 const struct settings *settings, enum viewer viewer)
+			 const struct settings *settings, int64_t now_ms, enum viewer viewer)
 {
 	struct telling telling = {
 		.viewer = viewer,
@@ -598,7 +598,7 @@ void approval_found_json(struct json_writer *json, const struct store_command *f
 
 	json_open_object(json);
 	json_name(json, "operation");
-	operation_found_json(json, find, settings, viewer);
+	operation_found_json(json, find, settings, now_ms, viewer);
 	write_body(json, &telling);
 	json_name(json, "alike");
 	json_integer(json, (int64_t)store_found(find)->alike_count);
@@ -641,8 +641,9 @@ static void write_alike(struct json_writer *json, const struct store_command *li
 
 /* Each in memory of its own: together they have more values than one request may. */
 static void write_item(struct json_writer *json, const struct store_command *list, size_t i,
-		       const struct settings *settings, enum viewer viewer)
+		       const struct gate *gate, enum viewer viewer)
 {
+	const struct settings *settings = gate_settings_of(gate, &list->list.found[i]);
 	struct arena mem;
 	struct telling telling = {
 		.viewer = viewer,
@@ -656,7 +657,7 @@ static void write_item(struct json_writer *json, const struct store_command *lis
 
 	json_open_object(json);
 	json_name(json, "operation");
-	operation_listed_json(json, telling.operation, settings, viewer);
+	operation_listed_json(json, telling.operation, settings, env_wall_ms(gate->env), viewer);
 	write_body(json, &telling);
 	write_alike(json, list, i);
 	json_close_object(json);
@@ -672,7 +673,7 @@ void approval_list_json(struct json_writer *json, const struct store_command *li
 	json_name(json, "approvals");
 	json_open_array(json);
 	for (size_t i = 0; i < list->list.found_count; i++)
-		write_item(json, list, i, gate_settings_of(gate, &list->list.found[i]), viewer);
+		write_item(json, list, i, gate, viewer);
 	json_close_array(json);
 	list_next_json(json, list->page.has_more ? &list->page.next_before : NULL,
 		       approval_cursor_prefixes[list->list.is_past]);

@@ -42,7 +42,7 @@ void approval_earlier_json(struct json_writer *json, const struct store_command 
  * other now.
  */
 void approval_found_json(struct json_writer *json, const struct store_command *find,
-			 const struct settings *settings, enum viewer viewer);
+			 const struct settings *settings, int64_t now_ms, enum viewer viewer);
 
 /* What a cursor begins with, by whether it is past those that wait (store_command.is_past). */
 enum { APPROVAL_CURSOR_PARTS = 2 };

@@ -3,7 +3,6 @@ sources += files(
   'approval_json.c',
   'difference.c',
   'handling.c',
-  'keyed_retry.c',
   'marker_json.c',
   'operation_json.c',
   'pending_json.c',

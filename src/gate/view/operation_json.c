@@ -7,12 +7,10 @@
 #include "core/rules/mask.h"
 #include "core/rules/recovery_record.h"
 #include "gate/policy.h"
-#include "gate/problem.h"
 #include "gate/profile_key.h"
 #include "gate/project.h"
 #include "gate/view/approval_json.h"
 #include "gate/view/handling.h"
-#include "gate/view/keyed_retry.h"
 #include "gate/view/marker_json.h"
 #include "gate/view/pending_json.h"
 #include "gate/view/repeats_json.h"
@@ -25,11 +23,12 @@
 #include "gate/view/summary.h"
 
 #include <stdio.h>
-#include <sys/param.h>
 
 /* What there is to tell of one. */
 struct telling {
 	const struct store_operation *operation;
+	const struct settings *settings;
+	int64_t now_ms;
 	const struct store_attempt *attempts; /* NULL: left out */
 	size_t attempt_count;
 	const struct store_command *find; /* with the rules and who retried it; NULL: left out */
@@ -37,9 +36,6 @@ struct telling {
 	const char *reference_warning;	  /* or NULL */
 	const char *host;		  /* of its upstream; NULL: left out */
 	bool has_downstream_key;
-	bool is_natural;
-	bool awaits_keyed_retry;
-	bool protects_keyed; /* its settings do */
 	bool is_for_caller;
 	bool is_listed; /* so its response was not read */
 	enum viewer viewer;
@@ -149,85 +145,6 @@ static void write_attempt(struct json_writer *json, const struct store_attempt *
 	json_close_object(json);
 }
 
-/* Does the gate see to it by itself, now or later? */
-static bool is_seen_to(const struct store_operation *operation)
-{
-	return operation->due_ms > 0 && operation->due_ms < INT64_MAX;
-}
-
-/* `is_natural`: nobody but its caller sends it again, and may. */
-static enum advice advice_for(const struct store_operation *operation, bool is_natural,
-			      int *out_after_s)
-{
-	*out_after_s = 0;
-	if (operation->is_corrected) /* the key's newest operation decides */
-		return ADVICE_STOP;
-	if (operation->is_suspended && record_is_replaced(operation))
-		return ADVICE_SAME_KEY; /* a new key would repeat its replacement */
-	if (operation->blocks_retries)
-		return ADVICE_HUMAN;
-	if (operation->state == STATE_FAILED && operation->write_count)
-		return ADVICE_QUERY; /* a new key would repeat its HTTP writes */
-	switch (operation->state) {
-	case STATE_RUNNING:
-		*out_after_s = 2;
-		return ADVICE_WAIT;
-	case STATE_AWAITING_APPROVAL:
-		*out_after_s = problem_kind(PROBLEM_APPROVAL_PENDING)->after_s;
-		return ADVICE_WAIT;
-	case STATE_QUEUED:
-		if (!operation->is_dispatched || operation->answer.status == 401)
-			return ADVICE_SAME_KEY;
-		*out_after_s = 2;
-		return ADVICE_WAIT;
-	case STATE_UNKNOWN:
-		if (is_natural && !operation->job.accepted_ms)
-			return ADVICE_SAME_KEY;
-		if (operation->blocks_nothing && blocking_of(operation).kind == BLOCKING_IDEMPOTENT)
-			return ADVICE_SAME_KEY; /* the identical request, which had no key */
-		if (!is_seen_to(operation))
-			return ADVICE_HUMAN;
-		*out_after_s = 5;
-		return ADVICE_QUERY;
-	case STATE_COMPLETED:
-		return ADVICE_STOP;
-	default: /* without a probe's or an operator's decision, such a status proves nothing */
-		return outcome_is_inconclusive(operation->answer.status) &&
-				       !operation->decided_by.len
-			       ? ADVICE_HUMAN
-			       : ADVICE_NEW_KEY;
-	}
-}
-
-static bool is_retried_after_hold(const struct telling *telling)
-{
-	const struct store_operation *write = telling->operation;
-
-	return write->state == STATE_UNKNOWN && write->has_hold && !write->is_followed &&
-	       telling->action && telling->action->unique.has_hold;
-}
-
-static void write_retry(struct json_writer *json, const struct telling *telling)
-{
-	int after_s;
-	enum advice advice = advice_for(
-		telling->operation, telling->is_natural || telling->awaits_keyed_retry, &after_s);
-
-	if (telling->operation->was_denied)
-		advice = ADVICE_HUMAN;
-	if (is_retried_after_hold(telling)) {
-		advice = ADVICE_SAME_KEY;
-		after_s = (int)MIN((telling->action->unique.hold_ms + 999) / 1000, INT32_MAX);
-	}
-	json_name(json, "retry");
-	json_open_object(json);
-	json_name(json, "advice");
-	json_text(json, advice_name(advice));
-	json_name(json, "after");
-	json_integer(json, after_s);
-	json_close_object(json);
-}
-
 static void write_summary(struct json_writer *json, const struct telling *telling)
 {
 	struct buf summary;
@@ -310,13 +227,15 @@ static void write_state(struct json_writer *json, const struct store_operation *
 	json_integer(json, operation->epoch);
 	json_put_time(json, "created", operation->created_ms);
 	json_put_time(json, "updated", operation->updated_ms);
+	if (!is_for_caller && operation->state == STATE_UNKNOWN && operation->sent_ms)
+		json_put_time(json, "first_sent", operation->sent_ms);
 	json_put_time(json, "expires", operation->expires_ms);
 	json_name(json, "dispatched");
 	json_boolean(json, operation->is_dispatched);
 	json_name(json, "tries");
 	json_integer(json, operation->tries);
 	json_name(json, "due");
-	if (is_seen_to(operation))
+	if (record_is_scheduled(operation))
 		json_time(json, operation->due_ms);
 	else
 		json_null(json);
@@ -334,7 +253,7 @@ static void write_state(struct json_writer *json, const struct store_operation *
 static bool is_of_version_2(const struct telling *telling)
 {
 	return telling->operation->is_version_2 ||
-	       (telling->protects_keyed && !telling->operation->action.len) ||
+	       (telling->settings->protects_keyed && !telling->operation->action.len) ||
 	       (telling->action && !record_is_running_job(telling->operation));
 }
 
@@ -497,17 +416,17 @@ static void write_previews(struct json_writer *json, const struct store_find *fi
 static void tell(struct json_writer *json, const struct telling *telling)
 {
 	const struct store_operation *operation = telling->operation;
+	const struct next_action next =
+		next_action_of(telling->settings, operation, telling->now_ms);
 
 	json_open_object(json);
 	write_identity(json, operation, telling->is_for_caller);
 	if (!telling->is_for_caller)
 		write_summary(json, telling);
 	write_state(json, operation, telling->is_for_caller);
-	blocking_members_json(json, operation, telling->action);
-	if (!telling->is_for_caller || telling->find)
-		sending_members_json(json, operation, telling->action);
-	if (!telling->is_for_caller && is_of_version_2(telling))
-		remedies_members_json(json, operation, telling->action);
+	pending_members_json(json, operation, &next);
+	if (!telling->is_for_caller)
+		operator_members_json(json, operation, &next, is_of_version_2(telling));
 	if (!telling->is_for_caller)
 		write_task(json, telling);
 	if (!telling->is_for_caller && operation->has_declared_key)
@@ -546,32 +465,29 @@ static void tell(struct json_writer *json, const struct telling *telling)
 	if (telling->host)
 		json_pair(json, "host", str_from(telling->host));
 	if (telling->is_for_caller)
-		write_retry(json, telling);
+		retry_member_json(json, &next);
 	json_close_object(json);
 }
 
-void operation_json(struct json_writer *json, const struct store_operation *operation,
-		    const struct store_attempt *attempts, size_t attempt_count, bool is_for_caller)
+static struct telling telling_of(const struct store_operation *operation,
+				 const struct settings *settings, int64_t now_ms,
+				 enum viewer viewer)
 {
-	const struct telling telling = {
-		.operation = operation,
-		.attempts = attempts,
-		.attempt_count = attempt_count,
-		.is_for_caller = is_for_caller,
-		.viewer = is_for_caller ? VIEWER_CALLER : VIEWER_APPROVER,
-	};
-
-	tell(json, &telling);
+	return (struct telling){.operation = operation,
+				.settings = settings,
+				.now_ms = now_ms,
+				.action = operation_action(settings, operation),
+				.is_for_caller = viewer == VIEWER_CALLER,
+				.viewer = viewer};
 }
 
 void operation_listed_json(struct json_writer *json, const struct store_operation *operation,
-			   const struct settings *settings, enum viewer viewer)
+			   const struct settings *settings, int64_t now_ms, enum viewer viewer)
 {
-	tell(json, &(struct telling){.operation = operation,
-				     .viewer = viewer,
-				     .is_listed = true,
-				     .protects_keyed = settings->protects_keyed,
-				     .action = operation_action(settings, operation)});
+	struct telling telling = telling_of(operation, settings, now_ms, viewer);
+
+	telling.is_listed = true;
+	tell(json, &telling);
 }
 
 /* Unless the operation pinned its key, the present configuration has to tell. */
@@ -597,17 +513,6 @@ static bool has_downstream_key(const struct store_operation *operation,
 					    : policy_has_downstream_key(&policy);
 }
 
-/* Naturally idempotent, where it was sent. */
-static bool is_natural(const struct store_command *find, const struct settings *settings)
-{
-	const struct settings_upstream *upstream =
-		settings_upstream(settings, upstream_plain_name(find->operation.upstream));
-	const struct action *action = operation_action(settings, &find->operation);
-
-	return upstream && action && action->is_natural &&
-	       downstream_key_is_for(store_found(find)->request.key_place, upstream->service);
-}
-
 /* NULL if it is not known, or the upstream has no URL. */
 static const char *host_of(const struct settings *settings, const struct store_operation *operation,
 			   char out[HOST_TEXT_SIZE])
@@ -626,56 +531,25 @@ static const char *host_of(const struct settings *settings, const struct store_o
 }
 
 void operation_found_json(struct json_writer *json, const struct store_command *find,
-			  const struct settings *settings, enum viewer viewer)
+			  const struct settings *settings, int64_t now_ms, enum viewer viewer)
 {
 	static const struct store_attempt none;
-	bool is_for_caller = viewer == VIEWER_CALLER;
+	struct telling telling = telling_of(&find->operation, settings, now_ms, viewer);
 	char host[HOST_TEXT_SIZE];
-	const struct telling telling = {
-		.operation = &find->operation,
-		.attempts = store_found(find)->attempts ? store_found(find)->attempts : &none,
-		.attempt_count = store_found(find)->attempt_count,
-		.find = find,
-		.action = operation_action(settings, &find->operation),
-		.has_downstream_key = has_downstream_key(&find->operation, settings),
-		.reference_warning =
-			is_for_caller ? NULL : operation_reference_warning(find, settings),
-		.host = is_for_caller ? NULL : host_of(settings, &find->operation, host),
-		.is_natural = is_natural(find, settings),
-		.awaits_keyed_retry = keyed_retry_resends(find, settings),
-		.protects_keyed = settings->protects_keyed,
-		.is_for_caller = is_for_caller,
-		.viewer = viewer,
-	};
 
+	telling.attempts = store_found(find)->attempts ? store_found(find)->attempts : &none;
+	telling.attempt_count = store_found(find)->attempt_count;
+	telling.find = find;
+	telling.has_downstream_key = has_downstream_key(&find->operation, settings);
+	if (viewer != VIEWER_CALLER) {
+		telling.reference_warning = operation_reference_warning(find, settings);
+		telling.host = host_of(settings, &find->operation, host);
+	}
 	tell(json, &telling);
 }
 
-/* `gate` is NULL for a caller, who is not shown the upstream's address. */
-static void write_list(struct json_writer *json, const struct store_command *list,
-		       const struct gate *gate, enum viewer viewer)
+static void end_list(struct json_writer *json, const struct store_command *list)
 {
-	char host[HOST_TEXT_SIZE];
-
-	json_name(json, "operations");
-	json_open_array(json);
-	for (size_t i = 0; i < list->list.found_count; i++) {
-		const struct store_operation *operation = &list->list.found[i];
-		const struct telling telling = {
-			.operation = operation,
-			.action = gate ? operation_action(gate_settings_of(gate, operation),
-							  operation)
-				       : NULL,
-			.protects_keyed = gate && gate_settings_of(gate, operation)->protects_keyed,
-			.host = gate ? host_of(gate_settings_of(gate, operation), operation, host)
-				     : NULL,
-			.is_for_caller = viewer == VIEWER_CALLER,
-			.is_listed = true,
-			.viewer = viewer,
-		};
-
-		tell(json, &telling);
-	}
 	json_close_array(json);
 	if (list->list.withheld_count) {
 		json_name(json, "withheld");
@@ -685,15 +559,32 @@ static void write_list(struct json_writer *json, const struct store_command *lis
 }
 
 void operation_list_json(struct json_writer *json, const struct store_command *list,
-			 bool is_for_caller)
+			 const struct settings *settings, int64_t now_ms)
 {
-	write_list(json, list, NULL, is_for_caller ? VIEWER_CALLER : VIEWER_APPROVER);
+	json_name(json, "operations");
+	json_open_array(json);
+	for (size_t i = 0; i < list->list.found_count; i++)
+		operation_listed_json(json, &list->list.found[i], settings, now_ms, VIEWER_CALLER);
+	end_list(json, list);
 }
 
 void operation_list_with_hosts_json(struct json_writer *json, const struct store_command *list,
 				    const struct gate *gate, enum viewer viewer)
 {
-	write_list(json, list, gate, viewer);
+	char host[HOST_TEXT_SIZE];
+
+	json_name(json, "operations");
+	json_open_array(json);
+	for (size_t i = 0; i < list->list.found_count; i++) {
+		const struct store_operation *operation = &list->list.found[i];
+		struct telling telling = telling_of(operation, gate_settings_of(gate, operation),
+						    env_wall_ms(gate->env), viewer);
+
+		telling.is_listed = true;
+		telling.host = host_of(telling.settings, operation, host);
+		tell(json, &telling);
+	}
+	end_list(json, list);
 }
 
 void list_next_json(struct json_writer *json, const struct operation_id *next, const char *prefix)

@@ -18,26 +18,22 @@ enum viewer {
 };
 
 /*
- * The object. `attempts` NULL: the list is left out. `is_for_caller`: the account is left out
- * (it is the caller's own) and `retry` says what an agent should do now.
+ * The object, without attempts and response. A caller's lacks the account, and has `retry`.
+ * `settings` are the operation's, and `now_ms` is the Unix time.
  */
-void operation_json(struct json_writer *json, const struct store_operation *operation,
-		    const struct store_attempt *attempts, size_t attempt_count, bool is_for_caller);
-
-/* For the admin API, as a member of another list. `settings` are the operation's. */
 void operation_listed_json(struct json_writer *json, const struct store_operation *operation,
-			   const struct settings *settings, enum viewer viewer);
+			   const struct settings *settings, int64_t now_ms, enum viewer viewer);
 
 /*
  * The object with all that an answered find by id knows: attempts, rules, who retried it, and the
  * downstream key where the operation's action has one under `settings`.
  */
 void operation_found_json(struct json_writer *json, const struct store_command *find,
-			  const struct settings *settings, enum viewer viewer);
+			  const struct settings *settings, int64_t now_ms, enum viewer viewer);
 
-/* Members of an open object: "operations": […], "next": cursor or null, of an answered list. */
+/* Members of an open object: "operations": […], "next": cursor or null, of a caller's list. */
 void operation_list_json(struct json_writer *json, const struct store_command *list,
-			 bool is_for_caller);
+			 const struct settings *settings, int64_t now_ms);
 
 struct gate;
 

@@ -1,137 +1,147 @@
-/* The members of an operation's JSON that say who acts next (see pending_json.h). */
+/* Words an operation's next action (see pending_json.h). */
 #include "gate/view/pending_json.h"
 
-#include "gate/next/next_action.h"
 #include "store/blocking.h"
 
-/* Why an unknown operation needs no operator; or NULL. */
-static const char *unblocked_by(const struct store_operation *operation,
-				const struct action *action)
+static const struct {
+	const char *name, *by;
+} steps[NEXT_STEP_COUNT] = {
+	[NEXT_NOTHING] = {"none", NULL},
+	[NEXT_DISPATCH] = {"send", "gateway"},
+	[NEXT_AWAIT_RESPONSE] = {"await_response", "gateway"},
+	[NEXT_POLL] = {"poll", "gateway"},
+	[NEXT_PROBE] = {"probe", "gateway"},
+	[NEXT_RESEND] = {"resend", "gateway"},
+	[NEXT_WAIT] = {"wait", "gateway"},
+	[NEXT_CLIENT_RETRY] = {"retry", "client"},
+	[NEXT_APPROVER] = {"approve", "approver"},
+	[NEXT_OPERATOR] = {"decide", "operator"},
+};
+
+static const char *const exemptions[] = {
+	[EXEMPT_TOOL_ERROR] = "tool_error",	  [EXEMPT_LATER_SUCCESS] = "later_success",
+	[EXEMPT_IDEMPOTENT] = "idempotent",	  [EXEMPT_REPEATED] = "repeated",
+	[EXEMPT_REPEAT_WINDOW] = "repeat_window",
+};
+
+/* In the order of enum next_remedy. */
+static const char *const remedies[] = {"approve", "deny", "send", "cancel", "resolve", "dismiss"};
+
+static const char *const stalls[] = {
+	[STALL_DORMANT] = "the gateway sends nothing until a run or an MCP wrapper uses it",
+	[STALL_NO_UPSTREAM] = "no loaded file declares its upstream or MCP server",
+	[STALL_DISCONNECTED] = "its MCP server is not connected",
+	[STALL_NEVER_RETRIED] = "a probe found nothing, and no retry has sent it since; a write "
+				"with another idempotency key may have replaced it",
+	[STALL_NO_PROGRESS] = "it has made no progress",
+	[STALL_UNAUTHORIZED] = "the upstream rejects its client's credential (401)",
+	[STALL_ABSENT_AFTER_RELEASE] =
+		"a probe found nothing after op release, and its client has not retried",
+	[STALL_LOCK_TAKEN] =
+		"another write took its lock after a 401, and its client has not retried",
+};
+
+static void put_boolean(struct json_writer *json, const char *name, bool value)
 {
-	if (!operation->blocks_nothing)
-		return record_is_left_to_client(operation, action) ? "tool_error" : NULL;
-	if (record_is_superseded(operation))
-		return "later_success";
-	switch (blocking_of(operation).kind) {
-	case BLOCKING_IDEMPOTENT:
-		return "idempotent";
-	case BLOCKING_REPEATED:
-		return "repeated";
-	default:
-		return "repeat_window";
-	}
+	json_name(json, name);
+	json_boolean(json, value);
 }
 
+/* A reader may expect the gateway to send such a write, so `false` is worth saying. */
 static bool is_or_was_the_gateways(const struct store_operation *operation)
 {
-	return operation->is_version_2 &&
-	       (operation->state == STATE_QUEUED || operation->state == STATE_UNKNOWN) &&
-	       (operation->is_dispatched || operation->is_suspended || operation->is_stopped);
+	return record_is_finishing(operation) ||
+	       (operation->is_version_2 &&
+		(operation->state == STATE_QUEUED || operation->state == STATE_UNKNOWN) &&
+		(operation->is_dispatched || operation->is_suspended || operation->is_stopped));
 }
 
-void sending_members_json(struct json_writer *json, const struct store_operation *operation,
-			  const struct action *action)
+void pending_members_json(struct json_writer *json, const struct store_operation *operation,
+			  const struct next_action *next)
 {
-	int64_t deadline_ms = finish_deadline_ms(action, operation);
-
-	if (operation->is_unfinished) {
-		json_name(json, "unfinished");
-		json_boolean(json, true);
+	if (operation->state == STATE_UNKNOWN) {
+		put_boolean(json, "needs_operator", next->needs_operator);
+		json_name(json, "blocks_until");
+		if (blocking_end_ms(operation) == INT64_MAX)
+			json_null(json);
+		else
+			json_time(json, blocking_end_ms(operation));
+		json_put_text(json, "unblocked_by", str_from(exemptions[next->exemption]));
 	}
-	if (deadline_ms)
-		json_put_time(json, "finish_by", deadline_ms);
-	if (record_is_finishing(operation) || is_or_was_the_gateways(operation) ||
-	    (operation->will_send && operation->is_version_2)) {
-		json_name(json, "will_send");
-		json_boolean(json, operation->will_send);
-	}
+	if (operation->is_unfinished)
+		put_boolean(json, "unfinished", true);
+	if (next->finish_by_ms)
+		json_put_time(json, "finish_by", next->finish_by_ms);
+	if (next->send == SEND_PLANNED || is_or_was_the_gateways(operation))
+		put_boolean(json, "will_send", next->send == SEND_PLANNED);
 }
 
-void blocking_members_json(struct json_writer *json, const struct store_operation *operation,
-			   const struct action *action)
+void retry_member_json(struct json_writer *json, const struct next_action *next)
 {
-	int64_t end_ms = blocking_end_ms(operation);
-
-	if (operation->state != STATE_UNKNOWN)
-		return;
-	json_name(json, "needs_operator");
-	json_boolean(json, !unblocked_by(operation, action) &&
-				   (!record_is_finishing(operation) || operation->obstacle));
-	json_name(json, "blocks_until");
-	if (end_ms == INT64_MAX)
-		json_null(json);
-	else
-		json_time(json, end_ms);
-	json_name(json, "unblocked_by");
-	json_text(json, unblocked_by(operation, action));
+	json_name(json, "retry");
+	json_open_object(json);
+	json_pair(json, "advice", str_from(advice_name(next->advice)));
+	json_name(json, "after");
+	json_integer(json, next->advice_after_s);
+	json_close_object(json);
 }
 
-/* The admin API's verbs that end it; NULL if nothing is left to decide. */
-static const char *remedies_of(const struct store_operation *operation)
-{
-	if (operation->is_unfinished && operation_is_terminal(operation->state))
-		return "[\"dismiss\"]";
-	if (record_is_finishing(operation))
-		return operation->state == STATE_UNKNOWN ? "[\"cancel\",\"resolve\"]"
-							 : "[\"cancel\"]";
-	if (operation->state == STATE_AWAITING_APPROVAL)
-		return "[\"approve\",\"deny\",\"cancel\"]";
-	if (operation->state == STATE_QUEUED)
-		return record_is_suspended(operation) && !operation->obstacle
-			       ? "[\"send\",\"cancel\"]"
-			       : "[\"cancel\"]";
-	return operation->state == STATE_UNKNOWN || record_is_running_job(operation)
-		       ? "[\"resolve\"]"
-		       : NULL;
-}
-
-static struct str unfinished_cause(const struct store_operation *operation)
+static const char *given_up_text(const struct store_operation *operation)
 {
 	if (operation->state == STATE_UNKNOWN)
-		return STR("the gateway could not finish it, and its outcome is unknown");
+		return "the gateway could not finish it, and its outcome is unknown";
 	if (operation->state == STATE_QUEUED)
-		return STR("it was not made, and the gateway will not send it by itself");
+		return "it was not made, and the gateway will not send it by itself";
 	if (operation->is_reported)
-		return STR("it failed in the background, after its client was told to go on");
+		return "it failed in the background, after its client was told to go on";
 	return operation->state == STATE_FAILED
-		       ? STR("it failed in the background, and its client may not know")
-		       : STR("the gateway cancelled it unmade, and its client may not know");
+		       ? "it failed in the background, and its client may not know"
+		       : "the gateway cancelled it unmade, and its client may not know";
 }
 
-struct str stall_cause(const struct store_operation *operation)
+struct str stall_text(const struct store_operation *operation, const struct next_action *next)
 {
-	if (operation->obstacle)
-		return str_from(operation->obstacle);
-	if (operation->is_unfinished)
-		return unfinished_cause(operation);
-	if (!record_is_suspended(operation))
-		return operation->reason.len ? operation->reason : STR("it has made no progress");
-	if (operation->is_dispatched)
-		return STR("the upstream rejects its client's credential (401)");
-	return str_equal(operation->decided_by, STR("probe"))
-		       ? STR("a probe found nothing after op release, and its client has not "
-			     "retried")
-		       : STR("another write took its lock after a 401, and its client has not "
-			     "retried");
+	struct str reason = operation->reason;
+
+	if (next->stall == STALL_FINISH_OVERDUE)
+		return str_from(next->finish_end);
+	if (next->stall == STALL_GIVEN_UP)
+		return str_from(given_up_text(operation));
+	reason.len -= str_ends_with(reason, STR("."));
+	return next->stall == STALL_NO_PROGRESS && reason.len ? reason
+							      : str_from(stalls[next->stall]);
 }
 
-void remedies_members_json(struct json_writer *json, const struct store_operation *operation,
-			   const struct action *action)
+static void write_step(struct json_writer *json, const struct store_operation *operation,
+		       const struct next_action *next)
 {
-	bool is_stalled =
-		operation->obstacle || operation->is_unfinished || record_is_stalled(operation);
-	struct str cause = stall_cause(operation);
+	json_name(json, "next_action");
+	json_open_object(json);
+	json_pair(json, "what", str_from(steps[next->step].name));
+	json_put_text(json, "by", str_from(steps[next->step].by));
+	if (next->at_ms)
+		json_put_time(json, "at", next->at_ms);
+	if (operation->state == STATE_UNKNOWN || next->remedies & REMEDY_RESOLVE)
+		json_pair(json, "if_not_executed", str_from(steps[next->if_not_executed].name));
+	json_close_object(json);
+}
 
-	if (!remedies_of(operation) || unblocked_by(operation, action))
+void operator_members_json(struct json_writer *json, const struct store_operation *operation,
+			   const struct next_action *next, bool has_remedies)
+{
+	if (next->step || operation_is_open(operation->state))
+		write_step(json, operation, next);
+	if (!has_remedies || !next->remedies)
 		return;
 	json_name(json, "remedies");
-	json_raw(json, str_from(remedies_of(operation)));
-	if (!is_stalled)
-		return;
-	if (operation->state != STATE_UNKNOWN) { /* otherwise it is a blocking member */
-		json_name(json, "needs_operator");
-		json_boolean(json, true);
+	json_open_array(json);
+	for (size_t i = 0; i < sizeof(remedies) / sizeof(remedies[0]); i++) {
+		if (next->remedies >> i & 1)
+			json_text(json, remedies[i]);
 	}
-	cause.len -= str_ends_with(cause, STR("."));
-	json_pair(json, "stalled_by", cause);
+	json_close_array(json);
+	if (next->stall && operation->state != STATE_UNKNOWN)
+		put_boolean(json, "needs_operator", true);
+	if (next->stall)
+		json_pair(json, "stalled_by", stall_text(operation, next));
 }

@@ -1,24 +1,22 @@
-/* Whether the gateway or an operator acts next on an operation, as members of its JSON object. */
+/* An operation's next action, as members of its JSON object. Nothing is decided here. */
 #ifndef GATE_VIEW_PENDING_JSON_H
 #define GATE_VIEW_PENDING_JSON_H
 
-#include "core/command/action.h"
-#include "store/record.h"
+#include "gate/next/next_action.h"
 #include "json/json.h"
 
-/* needs_operator, blocks_until and unblocked_by, if it is unknown. `action` may be NULL. */
-void blocking_members_json(struct json_writer *json, const struct store_operation *operation,
-			   const struct action *action);
+/* needs_operator, will_send and what belongs to them, where they apply. */
+void pending_members_json(struct json_writer *json, const struct store_operation *operation,
+			  const struct next_action *next);
 
-/* will_send, finish_by and unfinished, where they apply. `action` may be NULL. */
-void sending_members_json(struct json_writer *json, const struct store_operation *operation,
-			  const struct action *action);
+/* For its client: retry. */
+void retry_member_json(struct json_writer *json, const struct next_action *next);
 
-/* For an operator, of a version 2 write: remedies, and stalled_by if it needs one of them. */
-void remedies_members_json(struct json_writer *json, const struct store_operation *operation,
-			   const struct action *action);
+/* For an operator: next_action, and with `has_remedies` also remedies and stalled_by. */
+void operator_members_json(struct json_writer *json, const struct store_operation *operation,
+			   const struct next_action *next, bool has_remedies);
 
 /* The text of stalled_by. It may be the operation's `reason`. */
-struct str stall_cause(const struct store_operation *operation);
+struct str stall_text(const struct store_operation *operation, const struct next_action *next);
 
 #endif

@@ -52,6 +52,8 @@ static struct str stored_result(struct status_query *query, struct editor *edito
 static struct str describe(struct status_query *query, struct editor *editor)
 {
 	const struct store_command *found = &query->command;
+	const struct settings *settings = query->generation->settings;
+	int64_t now_ms = env_wall_ms(query->worker->gate->env);
 	struct json_writer json;
 	struct buf out;
 
@@ -59,7 +61,7 @@ static struct str describe(struct status_query *query, struct editor *editor)
 	json_writer_init(&json, &out);
 	if (found->kind == STORE_LIST) {
 		json_open_object(&json);
-		operation_list_json(&json, found, true);
+		operation_list_json(&json, found, settings, now_ms);
 		/* The tool takes no cursor, and a short list would pass for a complete one. */
 		if (found->page.has_more && found->list.found_count < NEWEST)
 			json_pair(&json, "note",
@@ -70,9 +72,9 @@ static struct str describe(struct status_query *query, struct editor *editor)
 		return span_put(editor, editor_take(editor, &out), SPAN_PATH("next"), STR(""));
 	}
 	if (found->kind == STORE_FIND)
-		operation_found_json(&json, found, query->generation->settings, VIEWER_CALLER);
+		operation_found_json(&json, found, settings, now_ms, VIEWER_CALLER);
 	else
-		operation_json(&json, &found->operation, NULL, 0, true);
+		operation_listed_json(&json, &found->operation, settings, now_ms, VIEWER_CALLER);
 	return span_put(editor, editor_take(editor, &out), SPAN_PATH("result"),
 			stored_result(query, editor));
 }

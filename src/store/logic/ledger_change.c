@@ -98,8 +98,8 @@ static int settle_row(struct ledger *ledger, struct store_command *command,
 		r = ledger_put_rule(ledger, record, &rule);
 	}
 	if (r == 0 && !(rule.flags & RULE_SUSPENDED) &&
-	    (given->obstacle || record->origin.flags & BLOCKING_STALLED))
-		r = ledger_set_stalled(ledger, record, given->obstacle != NULL);
+	    (given->is_stalled || record->origin.flags & BLOCKING_STALLED))
+		r = ledger_set_stalled(ledger, record, given->is_stalled);
 	if (r == 0)
 		r = ledger_put_preview(ledger, record, command->move.preview);
 	if (r == 0)

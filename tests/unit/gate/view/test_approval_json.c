@@ -106,7 +106,7 @@ static void nothing_is_told_of_what_cannot_be_read(void **state)
 	begin(&written, &json);
 	find = a_find(&written.mem);
 	find.approval.shown = STR("{\"command\":");
-	approval_found_json(&json, &find, written.settings, VIEWER_APPROVER);
+	approval_found_json(&json, &find, written.settings, 0, VIEWER_APPROVER);
 	finish(&written);
 	assert_type(written.json, "/summary", JSON_NULL);
 	assert_type(written.json, "/command", JSON_NULL);
@@ -125,7 +125,7 @@ static void whoever_answers_is_told_all(void **state)
 	find.find.previous = an_operation(OTHER).id;
 	find.find.previous_ms = 1769847300250;
 	find.find.previous_shown = STR("{\"command\":{\"amount\":5,\"to\":\"x\"}}");
-	approval_found_json(&json, &find, written.settings, VIEWER_APPROVER);
+	approval_found_json(&json, &find, written.settings, 0, VIEWER_APPROVER);
 	finish(&written);
 	assert_member(written.json, "/operation/id", ID);
 	assert_member(written.json, "/operation/account", "acc");
@@ -165,7 +165,7 @@ static void a_body_without_a_command_is_made_visible(void **state)
 	find = a_find(&written.mem);
 	find.approval.shown = STR("{\"summary\":\"s\",\"command\":null}");
 	find.find.request.body = STR("a=\x1b[2J");
-	approval_found_json(&json, &find, written.settings, VIEWER_APPROVER);
+	approval_found_json(&json, &find, written.settings, 0, VIEWER_APPROVER);
 	finish(&written);
 	assert_type(written.json, "/command", JSON_NULL);
 	assert_type(written.json, "/body_preview", JSON_STRING);
@@ -210,7 +210,7 @@ static void nobody_asked_is_null(void **state)
 
 static void equal_ones_of_a_page_name_each_other(void **state)
 {
-	static struct gate gate;
+	static struct gate gate = {.env = &env_machine};
 	struct store_operation found[3] = {an_operation(ID), an_operation(OTHER),
 					   an_operation("op_01KGAC9FDT1111111111111111")};
 	struct store_approval approvals[3] = {an_approval(), an_approval(), an_approval()};

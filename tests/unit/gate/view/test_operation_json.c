@@ -14,21 +14,8 @@ struct written {
 	struct json_value *json;
 };
 
-static void write_one(struct written *written, const struct store_operation *operation,
-		      const struct store_attempt *attempts, size_t count, bool is_for_caller)
-{
-	struct json_writer json;
-
-	buf_init(&written->text, 64 * 1024);
-	arena_init(&written->mem, 1024 * 1024);
-	json_writer_init(&json, &written->text);
-	operation_json(&json, operation, attempts, count, is_for_caller);
-	assert_false(written->text.is_spoiled);
-	written->json = json_from(buf_str(&written->text), &written->mem);
-}
-
 /* An answered find, under a configuration with one action that honours a key. */
-static void write_found(struct written *written, const struct store_command *find)
+static void write_for(struct written *written, const struct store_command *find, enum viewer viewer)
 {
 	static const char text[] = "upstreams: {default: {url: 'http://127.0.0.1:1'}}\n"
 				   "actions: {pay: {route: POST /pay, downstream_key: X-Key}, "
@@ -42,11 +29,26 @@ static void write_found(struct written *written, const struct store_command *fin
 	buf_init(&written->text, 64 * 1024);
 	arena_init(&written->mem, 1024 * 1024);
 	json_writer_init(&json, &written->text);
-	operation_found_json(&json, find, settings, VIEWER_CALLER);
+	operation_found_json(&json, find, settings, find->operation.updated_ms, viewer);
 	assert_false(written->text.is_spoiled);
 	written->json = json_from(buf_str(&written->text), &written->mem);
 	settings_report_fini(&report);
 	settings_free(settings);
+}
+
+static void write_found(struct written *written, const struct store_command *find)
+{
+	write_for(written, find, VIEWER_CALLER);
+}
+
+static void write_one(struct written *written, const struct store_operation *operation,
+		      struct store_attempt *attempts, size_t count, bool is_for_caller)
+{
+	const struct store_command find = {.kind = STORE_FIND,
+					   .operation = *operation,
+					   .find = {.attempts = attempts, .attempt_count = count}};
+
+	write_for(written, &find, is_for_caller ? VIEWER_CALLER : VIEWER_APPROVER);
 }
 
 static void written_fini(struct written *written)
@@ -123,7 +125,6 @@ static void what_is_not_known_is_null(void **state)
 	assert_type(written.json, "/reason", JSON_NULL);
 	assert_type(written.json, "/decided_by", JSON_NULL);
 	assert_type(written.json, "/retry_of", JSON_NULL);
-	assert_null(json_at(written.json, STR("/attempts"))); /* not asked for */
 	written_fini(&written);
 }
 
@@ -183,6 +184,8 @@ static void what_the_gate_sees_to_is_waited_for(void **state)
 	written_fini(&written);
 	unknown.due_ms = 1769847300250;
 	unknown.tries = 4;
+	unknown.action = unknown.path = STR("pay");
+	unknown.sent_ms = unknown.updated_ms;
 	write_one(&written, &unknown, NULL, 0, true);
 	assert_member(written.json, "/retry/advice", "query");
 	assert_member(written.json, "/due", "2026-01-31T08:15:00.250Z");
@@ -298,10 +301,10 @@ static void an_attempt_says_whose_doing_it_was(void **state)
 	struct store_operation operation = an_operation(STATE_COMPLETED);
 
 	for (int i = ACTOR_CALLER; i <= ACTOR_OPERATOR; i++) {
-		const struct store_attempt attempt = {.outcome = OUTCOME_UNKNOWN,
-						      .by = (enum store_actor)i,
-						      .note = i ? STR("asked, and it is not there")
-								: STR("")};
+		struct store_attempt attempt = {.outcome = OUTCOME_UNKNOWN,
+						.by = (enum store_actor)i,
+						.note = i ? STR("asked, and it is not there")
+							  : STR("")};
 		struct written written;
 
 		write_one(&written, &operation, &attempt, 1, true);
@@ -317,7 +320,7 @@ static void an_attempt_says_whose_doing_it_was(void **state)
 
 static void attempts_are_listed_as_they_came(void **state)
 {
-	const struct store_attempt attempts[] = {
+	struct store_attempt attempts[] = {
 		{.at_ms = 1769847300250,
 		 .outcome = OUTCOME_CREATED,
 		 .agent = STR("bot"),
@@ -350,7 +353,7 @@ static void attempts_are_listed_as_they_came(void **state)
 
 static void no_attempts_yet_is_an_empty_list(void **state)
 {
-	const struct store_attempt none = {0};
+	struct store_attempt none = {0};
 	struct store_operation operation = an_operation(STATE_RUNNING);
 	struct written written;
 
@@ -374,7 +377,7 @@ static void a_page_says_where_the_next_one_begins(void **state)
 	arena_init(&written.mem, 1024 * 1024);
 	json_writer_init(&json, &written.text);
 	json_open_object(&json);
-	operation_list_json(&json, &list, true);
+	operation_list_json(&json, &list, &(struct settings){0}, 0);
 	json_close_object(&json);
 	written.json = json_from(buf_str(&written.text), &written.mem);
 	assert_int_equal(json_at(written.json, STR("/operations"))->array.count, 2);
@@ -387,7 +390,7 @@ static void a_page_says_where_the_next_one_begins(void **state)
 	buf_clear(&written.text);
 	json_writer_init(&json, &written.text);
 	json_open_object(&json);
-	operation_list_json(&json, &list, true);
+	operation_list_json(&json, &list, &(struct settings){0}, 0);
 	json_close_object(&json);
 	assert_text(buf_str(&written.text), STR("{\"operations\":[],\"next\":null}"));
 	written_fini(&written);
