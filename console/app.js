@@ -6,7 +6,7 @@
  */
 import {h, replace} from './dom.js';
 import * as api from './api.js';
-import {TO_RESOLVE, countOf, formatted} from './list.js';
+import {countOf, countToResolve, formatted} from './list.js';
 import {approvals} from './approvals.js';
 import {caps} from './caps.js';
 import {refusedReloads} from './notices.js';
@@ -93,7 +93,7 @@ async function firstPage() {
 	try {
 		if ((await api.get('/api/restore', true)).held || (await api.get('/api/pauses', true)).paused.length || (await refusedReloads()).length)
 			return 'overview';
-		if (may('operate') && await countOf('unknown', TO_RESOLVE))
+		if (may('operate') && await countToResolve())
 			return 'unknown';
 		return may('decide') && await countOf('awaiting_approval') ? 'approvals' : 'overview';
 	} catch {
@@ -150,9 +150,9 @@ function go() {
 
 async function refreshCounts() {
 	try {
-		const [waiting, doubtful] = await Promise.all([countOf('awaiting_approval'), countOf('unknown', TO_RESOLVE)]);
+		const [waiting, doubtful] = await Promise.all([countOf('awaiting_approval'), countToResolve()]);
 		setCount('approvals', waiting, 'pending');
-		setCount('unknown', doubtful, 'unknown');
+		setCount('unknown', doubtful, 'for an operator');
 	} catch {
 		/* the page itself says what is wrong */
 	}

@@ -14,6 +14,13 @@ import {serverAndTool} from './operations.js';
 
 const SOON_S = 120, SHOWN = 25, INDENT_MAX = 16;
 
+const ENDS = {
+	given: 'This request was approved in another session. It is sent, or has been.',
+	denied: 'This request was denied in another session, and will not be sent.',
+	expired: 'This request has expired and will not be sent.',
+	withdrawn: 'This request was cancelled, and will not be sent.',
+};
+
 let numbers = 0;
 
 function secondsLeft(approval) {
@@ -311,22 +318,31 @@ class Card {
 		this.onDecided();
 	}
 
-	over() {
-		if (this.isOver || this.isDecided)
+	/* Only the gateway knows how the request ended: somebody else may have decided it in time. */
+	async over() {
+		if (this.isOver || this.isDecided || this.isAsking)
+			return;
+		this.isAsking = true;
+		const {id} = this.approval.operation, found = await get('/api/operations/' + encodeURIComponent(id), true).catch(() => null);
+		const end = found?.approval?.state === 'given' && found.state === 'cancelled' ? ENDS.withdrawn : ENDS[found?.approval?.state];
+
+		this.isAsking = false;
+		if (!end || this.isDecided)
 			return;
 		this.isOver = true;
 		this.open = false;
+		replace(this.time);
 		this.element.classList.add('is-over');
-		replace(this.actions, h('p', {class: 'done'}, 'This request has expired and will not be sent.'));
+		replace(this.actions, h('p', {class: 'done'}, end, ' ', h('a', {href: '#/operations/' + id}, 'View operation')));
 	}
 
 	tick() {
 		const left = secondsLeft(this.approval);
 
-		if (this.isDecided)
+		if (this.isDecided || this.isOver)
 			return;
 		this.time.className = 'countdown' + (left <= 0 ? ' over' : left < SOON_S ? ' soon' : '');
-		replace(this.time, left <= 0 ? 'expired' : ['expires in ', h('b', null, span(left))]);
+		replace(this.time, left <= 0 ? null : ['expires in ', h('b', null, span(left))]);
 		this.time.title = moment(this.approval.expires_at);
 		if (left <= 0)
 			this.over();
@@ -404,9 +420,9 @@ export const approvals = {
 			const fresh = waiting.filter((approval) => !cards.has(approval.operation.id));
 
 			for (const [id, card] of cards) {
-				if (!wanted.has(id) && secondsLeft(card.approval) <= 1)
+				if (!wanted.has(id) && secondsLeft(card.approval) <= 1) {
 					card.over();
-				if (!wanted.has(id) && !card.isBusy && !card.isOver) {
+				} else if (!wanted.has(id) && !card.isBusy && !card.isOver) {
 					card.element.remove();
 					cards.delete(id);
 					known.delete(id);

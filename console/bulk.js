@@ -5,7 +5,7 @@
 import {h, replace, field, count} from './dom.js';
 import {post} from './api.js';
 import {formatted} from './list.js';
-import {operationTable} from './operations.js';
+import {isSentIfNotExecuted, operationTable} from './operations.js';
 
 const PATH = '/api/operations/resolve';
 const PER_REQUEST = 500, PREVIEW = 5;
@@ -34,10 +34,15 @@ function confirmation(found, close) {
 	const send = h('button', {type: 'submit', class: 'danger'}, `Resolve ${count(found.length, 'operation')}`);
 	const alert = h('p', {class: 'alert', role: 'alert'});
 	const warned = found.filter((operation) => operation.warning), warning = h('div', {role: 'status'});
+	const sent = found.filter(isSentIfNotExecuted).length;
 	let done = 0, resolved = 0;
 
-	outcome.addEventListener('change', () => replace(warning, warned.length && OUTCOMES[outcome.value]?.[1].happened ?
-		h('p', {class: 'notice'}, `For ${formatted(warned.length)} of these: ${warned[0].warning} You can add it later on each operation’s page.`) : null));
+	outcome.addEventListener('change', () => {
+		const {happened, retry} = OUTCOMES[outcome.value]?.[1] ?? {};
+
+		replace(warning, happened && warned.length ? h('p', {class: 'notice'}, `For ${formatted(warned.length)} of these: ${warned[0].warning} You can add it later on each operation’s page.`) : null,
+			retry && sent ? h('p', {class: 'notice'}, `The gateway sends ${formatted(sent)} of these at once. Do not make them another way.`) : null);
+	});
 
 	async function submit(event) {
 		const decision = {...OUTCOMES[outcome.value][1], why: why.value.trim()};

@@ -13,6 +13,11 @@ export const countOf = async (state, filter) => (await countsOf(state, filter)).
 /* Selects the unknown operations that still block something. */
 export const TO_RESOLVE = {needs_operator: 'true'};
 
+/* The other writes that need an operator are in these states. Unknown ones are many more, and have a quicker count. */
+export const STALLED_STATES = ['running', 'queued', 'failed', 'cancelled'];
+export const countStalled = async (filter) => (await Promise.all(STALLED_STATES.map((state) => countOf(state, {...filter, ...TO_RESOLVE})))).reduce((sum, n) => sum + n);
+export const countToResolve = async () => await countOf('unknown', TO_RESOLVE) + await countStalled();
+
 /* The gateway examines a limited number of records per request, so filling a page can take several. */
 export async function fetchPage(path, name, values, limit, isRefresh = true) {
 	const items = [];

@@ -106,11 +106,14 @@ function retries(operation) {
 	return refused || parts.length ? [refusalMark(operation, more), parts.map(([name, n]) => h('div', null, `${n}${more} ${name}`))] : h('span', {class: 'quiet'}, stopped ?? '–');
 }
 
+/* An attempt is repeated only if it did not execute, or if the upstream deduplicates. */
+const isOneOfSeveral = ({state: name, forwarded}) => name === 'completed' && forwarded > 1;
+
 export function operationRows(list) {
 	return list.map((operation) => h('tr', null,
 		requestCell(operation), keyCell(operation),
 		h('td', null, operation.state ? stateOf(operation) : null, operation.purged ? [' ', badge('purged', 'still')] : null, duplicateMark(operation)),
-		h('td', null, operation.forwarded ?? '–'),
+		h('td', null, operation.forwarded ?? '–', isOneOfSeveral(operation) ? h('div', {class: 'quiet'}, 'recorded as made once') : null),
 		h('td', {class: 'updated'}, retries(operation)),
 		h('td', {class: 'updated'}, when(operation.updated))));
 }
@@ -158,7 +161,7 @@ export function sentence(operation) {
 	if (operation.refused)
 		parts.push(`refused ${count(operation.refused, 'retry', 'retries')}`);
 	if (operation.forwarded)
-		parts.push(`forwarded ${often(operation.forwarded)}`);
+		parts.push(`forwarded ${often(operation.forwarded)}${isOneOfSeveral(operation) ? ' and recorded as made once' : ''}`);
 	if (operation.held)
 		parts.push(`held ${count(operation.held, 'request')}`);
 	return h('p', {class: 'sentence'}, parts.join(', '), last ? ['; last requested by ', whoAsked(last), ' ', when(last.at)] : null, '.');
@@ -292,7 +295,11 @@ export function isResolvableJob(operation) {
 	return operation.state === 'running' && Boolean(operation.remedies?.includes('resolve'));
 }
 
+export const isSentIfNotExecuted = (operation) => operation.next_action?.if_not_executed === 'send';
+
 export function sendingNotice(operation) {
+	if (!operation.will_send && operation.state === 'unknown' && isSentIfNotExecuted(operation))
+		return h('p', {class: 'notice'}, 'If you mark this write as not executed and allow a retry, the gateway sends it at once. Until then, it is not sent.');
 	if (!operation.will_send)
 		return operation.will_send === false ? h('p', {class: 'hint'}, 'The gateway will not send this write by itself.') : null;
 	return h('p', {class: 'notice'}, operation.state === 'queued' ? 'The' : 'If this write is missing, the', ' gateway will send it by itself',

@@ -6,8 +6,8 @@ import {get, post, query} from './api.js';
 import {bulkResolver} from './bulk.js';
 import {requestPreview, storedResponse} from './contents.js';
 import {businessKey, keyCell} from './keys.js';
-import {TO_RESOLVE, countOf, fetchPage, filterForm, foldedFilter, formatted, pager, refresher, table} from './list.js';
-import {allFacts, blocking, hostOf, isResolvableJob, isToolError, keyedTitle, responseInput, sendingNotice, summaryFields, title, upstreamStatus} from './operations.js';
+import {STALLED_STATES, TO_RESOLVE, countOf, countStalled, fetchPage, filterForm, foldedFilter, formatted, pager, refresher, table} from './list.js';
+import {allFacts, blocking, hostOf, isResolvableJob, isSentIfNotExecuted, isToolError, keyedTitle, responseInput, sendingNotice, summaryFields, title, upstreamStatus} from './operations.js';
 
 const ROWS = 200, CARDS = 25;
 const FILTERS = [['token', 'Idempotency key'], ['business_key', 'Business key'], ['action', 'Action'], ['task', 'Task'], ['account', 'Account']];
@@ -20,6 +20,20 @@ function whyUnknown(operation) {
 	return `the response${operation.method === 'tools/call' ? '' : ` (${operation.upstream_status})`} does not show whether the write was made`;
 }
 
+/* The times to search for at the upstream. After an approval or a queue, none of them is the request's. */
+function sentTimes({attempts = [], first_sent: first}) {
+	const times = attempts.filter((attempt) => attempt.handling === 'forwarded').map((attempt) => attempt.at);
+	const exact = (time) => h('time', {datetime: time, title: time}, moment(time));
+
+	return times.length > 1 ? ['first at ', exact(times[0]), ' and last at ', exact(times[times.length - 1])] : ['at ', exact(times[0] ?? first)];
+}
+
+function nextStep({next_action: next}) {
+	const verb = {probe: 'probes for it', resend: 'resends it', poll: 'polls its job', wait: 'looks at it again'}[next?.what];
+
+	return verb ? [`The gateway ${verb} next: `, when(next.at), '.'] : 'No automatic reconciliation is scheduled.';
+}
+
 function known(operation) {
 	const notes = (operation.attempts ?? []).filter((attempt) => attempt.note && attempt.outcome !== 'refused' && !attempt.refused && !attempt.held);
 	const last = notes[notes.length - 1];
@@ -29,8 +43,7 @@ function known(operation) {
 			h('p', {class: 'consequence'}, said(operation.stalled_by ?? `Last reported state: ${operation.job.state ?? 'none'}`))];
 	}
 	return [
-		h('p', null, 'Sent ', hostOf(operation) ? ['to ', said(hostOf(operation)), ' '] : null, when(operation.created), `; ${whyUnknown(operation)}. `,
-			operation.due ? ['Next reconciliation attempt: ', when(operation.due), '.'] : 'No automatic reconciliation is scheduled.'),
+		h('p', null, 'Sent ', hostOf(operation) ? ['to ', said(hostOf(operation)), ' '] : null, sentTimes(operation), `; ${whyUnknown(operation)}. `, nextStep(operation)),
 		blocking(operation) ? h('p', null, blocking(operation)) : null, sendingNotice(operation),
 		last ? h('p', {class: 'consequence'}, said(last.note), ' (', when(last.at), ')') : null,
 	];
@@ -40,21 +53,20 @@ function overview(operations) {
 	const rows = operations.map((operation) => h('tr', null,
 		keyCell(operation, businessKey(operation) ? [] : [operation.token]),
 		h('td', {title: operation.reason}, String(upstreamStatus(operation) ?? '–')),
-		h('td', {class: 'updated', title: operation.created}, moment(operation.created)),
+		h('td', {class: 'updated', title: operation.first_sent}, moment(operation.first_sent)),
 		h('td', {class: 'request-title'}, h('a', {href: '#/unknown/' + operation.id}, title(operation)))));
 
-	return rows.length > 1 ? [table('Unknown writes', ['Key', 'Status', 'Time', 'Write'], rows),
+	return rows.length > 1 ? [table('Unknown writes', ['Key', 'Status', 'First sent', 'Write'], rows),
 		h('h2', null, rows.length > CARDS ? `The first ${CARDS} in detail` : 'In detail')] : null;
 }
 
 /* The other writes that need an operator. Their own pages have the buttons. */
-function stalledTable(operations, hasMore) {
+function stalledTable(operations) {
 	const rows = operations.map((operation) => h('tr', null,
 		h('td', {class: 'request-title'}, h('a', {href: '#/operations/' + operation.id}, title(operation))),
 		keyCell(operation), h('td', null, state(operation.state)), h('td', {class: 'request-title'}, said(operation.stalled_by))));
 
-	return rows.length ? [h('h2', null, 'Stalled writes'), table('Stalled writes', ['Write', 'Key', 'State', 'Cause'], rows),
-		hasMore ? h('p', {class: 'hint'}, h('code', null, 'counterfoil op list --needs-operator'), ' also lists the older ones.') : null] : null;
+	return rows.length ? [h('h2', null, 'Stalled writes'), table('Stalled writes', ['Write', 'Key', 'State', 'Cause'], rows)] : null;
 }
 
 /* Unknown writes that need no operator. */
@@ -75,6 +87,19 @@ function quietSections(finishing, unblocked, more) {
 	];
 }
 
+function retryLabel(operation) {
+	const effect = isSentIfNotExecuted(operation) ? 'Allow a retry, which the gateway sends at once' : operation.unique_per ? 'Allow a retry' : 'Allow a retry with the same idempotency key';
+
+	return operation.unique_per ? `${effect}. Otherwise, requests with this business key get 403 until it is freed.` : effect;
+}
+
+/* By the operation as the decision left it. The dispatcher may already have sent it. */
+function afterNotExecuted(operation, mayRetry) {
+	if (!mayRetry || operation.state === 'cancelled')
+		return 'It will not be sent.';
+	return operation.next_action?.what === 'retry' && operation.state === 'queued' ? 'It is sent only if its client retries.' : 'The gateway sends it again now. Do not make it another way.';
+}
+
 function resolveForm(operation, happened, card) {
 	const why = h('textarea', {rows: 2, name: 'why', required: true, maxlength: 2000});
 	const reference = h('input', {name: 'reference', autocomplete: 'off', spellcheck: 'false'});
@@ -91,12 +116,13 @@ function resolveForm(operation, happened, card) {
 			return;
 		}
 		try {
-			await post(`/api/operations/${encodeURIComponent(operation.id)}/resolve`, {
+			const resolved = await post(`/api/operations/${encodeURIComponent(operation.id)}/resolve`, {
 				happened, why: why.value.trim(), ...(operation.needs_operator || !isResolvableJob(operation) ? {epoch: operation.epoch} : {}),
 				...(happened && reference.value.trim() ? {reference: reference.value.trim()} : {}),
 				...(happened ? response.values() : {retry: retry.checked}),
 			});
-			card.done(happened ? `Recorded as executed. ${response.values().response ? 'Retries get that response' : 'Retries get 410 unless a response is stored'}.` : 'Recorded as not executed.');
+			card.done(happened ? `Recorded as executed. ${response.values().response ? 'Retries get that response' : 'Retries get 410 unless a response is stored'}.` :
+				`Recorded as not executed. ${afterNotExecuted(resolved, retry.checked)}`);
 		} catch (problem) {
 			alert.textContent = problem.message;
 		}
@@ -108,8 +134,7 @@ function resolveForm(operation, happened, card) {
 		field('Evidence', why),
 		happened ? [field('Upstream resource ID (optional)', reference),
 			operation.reference_warning ? h('p', {class: 'notice'}, operation.reference_warning, ' You can add it later on the operation’s page.') : null, response.element] :
-			h('p', {class: 'check'}, retry, h('label', {for: retry.id}, operation.unique_per ?
-				'Allow a retry. Otherwise, requests with this business key get 403 until it is freed.' : 'Allow a retry with the same idempotency key')),
+			h('p', {class: 'check'}, retry, h('label', {for: retry.id}, retryLabel(operation))),
 		alert, h('div', {class: 'buttons'}, h('button', {type: 'submit', class: happened ? 'primary' : 'danger'}, happened ? 'Mark as executed' : 'Mark as not executed'),
 			h('button', {type: 'button', class: 'plain', onclick: () => card.close()}, 'Back')));
 }
@@ -204,16 +229,16 @@ export const unknown = {
 		const cards = new Map();
 		const alert = h('p', {class: 'alert', role: 'alert'});
 		const values = Object.fromEntries(context.search);
-		const {cursor, ...filter} = values, selection = {...filter, ...TO_RESOLVE};
+		const {cursor, stalled: stalledCursor, ...filter} = values, selection = {...filter, ...TO_RESOLVE};
 		const list = h('div', {class: 'cards', onchange: showSelection}), lead = h('p', {class: 'lead'});
-		const pages = pager('#/unknown', values);
+		const pages = pager('#/unknown', values), stalledPages = pager('#/unknown', values, 'stalled');
 		const refresh = refresher(alert, load);
 		const bulk = bulkResolver(selection, refresh), others = h('div');
 		const rows = h('div'), stalled = h('div');
 		let total = 0, drawn = '', drawnStalled = '', drawnQuiet = '';
 
 		replace(root, h('h1', null, 'Unknown'), lead, foldedFilter(filter, filterForm('#/unknown', 'Unknown operations', context, FILTERS)),
-			alert, stalled, context.may('operate') ? bulk.element : null, rows, list, pages.element, others);
+			alert, stalled, stalledPages.element, context.may('operate') ? bulk.element : null, rows, list, pages.element, others);
 
 		function showSelection() {
 			bulk.show(total, [...cards.values()].filter((card) => card.box.checked).map((card) => card.operation));
@@ -240,14 +265,17 @@ export const unknown = {
 				list.append(emptyPlace(others.firstChild ? 'Nothing to resolve' : 'No unknown outcomes', Object.keys(values).length ? 'None match this filter or page.' : stalled.firstChild ? 'Only the stalled writes above need an operator.' : 'No operations need to be resolved.'));
 		}
 
+		/* IDs sort by time, and a cursor is an ID, so one cursor serves all states. Returns the number on all pages. */
 		async function loadStalled() {
-			const found = await Promise.all(['running', 'queued', 'failed', 'cancelled'].map((name) => fetchPage('/api/operations', 'operations', {...selection, state: name}, CARDS)));
-			const items = found.flatMap((page) => page.items), now = items.map((item) => item.id + item.stalled_by).join();
+			const found = await Promise.all(STALLED_STATES.map((name) => fetchPage('/api/operations', 'operations', {...selection, cursor: stalledCursor, state: name}, CARDS)));
+			const all = found.flatMap((page) => page.items).sort((one, other) => (one.id < other.id ? 1 : -1)), items = all.slice(0, CARDS);
+			const hasMore = all.length > CARDS || found.some((page) => page.next), now = items.map((item) => item.id + item.stalled_by).join();
 
 			if (now !== drawnStalled)
-				replace(stalled, stalledTable(items, found.some((page) => page.next)));
+				replace(stalled, stalledTable(items));
 			drawnStalled = now;
-			return items.length;
+			stalledPages.show(hasMore && items[items.length - 1]?.id);
+			return hasMore || stalledCursor ? countStalled(filter) : items.length;
 		}
 
 		/* `expected` is their number. Returns that of the listed writes that are being finished. */

@@ -5,6 +5,7 @@
  * attempt number it had, so that the confirmation covers nothing that the operator did not see.
  */
 #include "cli/admin/admin_call.h"
+#include "cli/view/pending_view.h"
 #include "cli/view/unknown_view.h"
 
 #include <strings.h>
@@ -88,6 +89,7 @@ struct bulk {
 	size_t found, absent; /* by those probes */
 	bool has_keyed;	      /* one of those found had no action */
 	size_t unreferenced;  /* selected operations with a reference_warning */
+	size_t sent_at_once;  /* and those that --did-not makes the gateway send */
 	struct str warning;
 	const char *filters[OPT_COUNT]; /* the options, with times in RFC 3339 */
 	char since[COMMAND_TIME_SIZE], until[COMMAND_TIME_SIZE];
@@ -276,6 +278,8 @@ static void take_results(struct bulk *bulk, const struct json_value *results)
 				shown.array.items[shown.array.count++] =
 					json_member(item, STR("operation"));
 			buf_append(&bulk->selected, &target, sizeof(target));
+			bulk->sent_at_once +=
+				pending_is_sent_if_not_executed(op_member(item, "operation"));
 			if (op_member(item, "reference_warning") && !bulk->unreferenced++)
 				bulk->warning = arena_str(
 					mem, op_member_text(item, "reference_warning", mem));
@@ -479,6 +483,10 @@ static int resolve_many(struct bulk *bulk)
 		command_message("warning for %zu of these: %.*s Resolve them one by one with "
 				"--reference, or add it later with op reference.",
 				bulk->unreferenced, STR_ARG(bulk->warning));
+	if (bulk->sent_at_once && bulk->call->options[OPT_DID_NOT] &&
+	    !bulk->call->options[OPT_NO_RETRY])
+		command_message("warning: --did-not makes the gateway send %zu of these at once",
+				bulk->sent_at_once);
 	if (bulk->call->options[OPT_PROBE]) {
 		bulk->is_probing = true;
 		buf_clear(&bulk->table);

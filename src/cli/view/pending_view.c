@@ -31,11 +31,21 @@ static void append_commands(struct str remedy, struct str id, struct str options
 	}
 }
 
+bool pending_is_sent_if_not_executed(const struct json_value *operation)
+{
+	return op_is(op_member(operation, "next_action"), "if_not_executed", "send");
+}
+
 static void append_sending(const struct json_value *operation, struct buf *out)
 {
 	const struct json_value *will_send = op_member(operation, "will_send");
 	struct str deadline = json_member_str(operation, "finish_by");
 
+	if (!op_is_true(operation, "will_send") && pending_is_sent_if_not_executed(operation)) {
+		buf_append_str(out, STR("After --did-not, the gateway sends it at once, unless you "
+					"add --no-retry.\n"));
+		return;
+	}
 	if (!will_send)
 		return;
 	if (will_send->type != JSON_TRUE) {
@@ -76,7 +86,8 @@ static void append_standing(const struct json_value *operation, struct buf *out)
 	terminal_append(out, cause.len ? cause : json_member_str(operation, "state"));
 	buf_append_str(out, op_member(operation, "job") ? STR(". Check its job at the upstream.\n")
 							: STR(".\n"));
-	if (!cause.len)
+	if (!cause.len ||
+	    (pending_is_sent_if_not_executed(operation) && !op_is_true(operation, "will_send")))
 		append_sending(operation, out);
 }
 

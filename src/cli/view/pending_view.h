@@ -16,4 +16,7 @@ void pending_view_earlier(const struct json_value *operation, struct buf *out);
 /* pending_view() for a list, in which the first unknown operation stands for all of them. */
 void pending_view_list(const struct json_value *operations, struct str options, struct buf *out);
 
+/* Whether the gateway sends it at once after op resolve --did-not. */
+bool pending_is_sent_if_not_executed(const struct json_value *operation);
+
 #endif
