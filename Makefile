@@ -463,7 +463,8 @@ soak: ## run the long tests, such as repeated crash recovery and upgrades from e
 	@tools/setup build test postgres
 	$(call build,$(BUILD))
 	$(BLACKBOX) -n $(JOBS) tests/blackbox -m long
-	COUNTERFOIL_STORE=postgresql $(BLACKBOX) tests/blackbox/upgrade/test_exclusion.py -m long
+	COUNTERFOIL_STORE=postgresql $(BLACKBOX) -m long \
+		tests/blackbox/upgrade/test_exclusion.py tests/blackbox/upgrade/test_reasons.py
 
 install: build ## install the program and its manual into $(DESTDIR)$(prefix); prefix=/usr/local
 	@meson configure $(BUILD) -Dprefix="$(prefix)"

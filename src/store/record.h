@@ -79,6 +79,24 @@ static inline int64_t origin_principal(const struct store_origin *origin,
 	return hasher_end_number(&hasher);
 }
 
+/* What decisions need to know of an operation's reason. The numbers are stored; they never change.
+ */
+enum reason_code {
+	REASON_OTHER = 0,
+	REASON_UNCONFIRMED = 1,	 /* the response did not match succeeded_when */
+	REASON_REPLACED = 2,	 /* another request has taken an unsent write's place */
+	REASON_LAPSED = 3,	 /* it was found absent after its key had lapsed */
+	REASON_OTHER_AMOUNT = 4, /* the lookup found its business key with another amount */
+};
+
+enum { RETRY_AFTER_LIMIT_S = 3600 };
+
+/* The upstream's Retry-After for an unknown write. */
+struct retry_after {
+	int64_t until_ms; /* Unix time; 0: there is none */
+	bool is_of_probe; /* and not of the write or a resend */
+};
+
 /* Why this gateway could not send an operation or poll its job right now. */
 enum send_obstacle {
 	OBSTACLE_NONE,
@@ -117,6 +135,13 @@ struct store_operation {
 	struct str resource;   /* the URL or path of what it made; or empty */
 	struct str reason;     /* why it was resolved, cancelled or failed by the gate; or empty */
 	struct str decided_by; /* who resolved or cancelled it; or empty */
+
+	/* These belong to `reason`, and are replaced with it. */
+	enum reason_code reason_code;
+	struct retry_after retry_after; /* read it with record_retry_after_ms() */
+	struct str
+		probe_doubt; /* why the last probe after probe.settle was inconclusive; or empty */
+
 	struct store_answer answer; /* while open: the job's 202, or the upstream's last error */
 	bool first_created; /* for operation_put() only: end attempt 1 with OUTCOME_CREATED */
 	bool was_uncertain; /* an attempt may have executed; only an operator clears this */
@@ -208,25 +233,33 @@ static inline bool record_is_finishing(const struct store_operation *record)
 	       (record->state == STATE_UNKNOWN || record->state == STATE_RUNNING);
 }
 
-/* A stored format: how the reason begins if another request has taken an unsent write's place. */
-#define REASON_REPLACED "replaced by "
-
-/* Likewise, the reason of a write that was found absent after its key had lapsed. */
-#define REASON_LAPSED "it did not execute, and is not sent after its `for` has passed"
-
 static inline bool record_is_replaced(const struct store_operation *record)
 {
-	return record->state == STATE_CANCELLED && str_equal(record->decided_by, STR("gate")) &&
-	       str_starts_with(record->reason, STR(REASON_REPLACED));
+	return record->reason_code == REASON_REPLACED;
 }
 
-/* A stored format. An operation keeps this reason through resends, until its outcome is known. */
-#define REASON_UNCONFIRMED "the response did not match succeeded_when"
-
-/* The upstream took the request, so no probe can prove it absent. */
+/* The upstream took the request, so no probe can prove it absent. That lasts through resends. */
 static inline bool record_is_unconfirmed(const struct store_operation *record)
 {
-	return str_starts_with(record->reason, STR(REASON_UNCONFIRMED));
+	return record->reason_code == REASON_UNCONFIRMED;
+}
+
+/* When the upstream's Retry-After ends. 0 if there is none, or if the clock was set back. */
+static inline int64_t record_retry_after_ms(const struct store_operation *record, int64_t now_ms)
+{
+	int64_t until_ms = record->retry_after.until_ms;
+
+	return until_ms - now_ms > INT64_C(2000) * RETRY_AFTER_LIMIT_S ? 0 : until_ms;
+}
+
+/* Replaces the reason and what belongs to it. */
+static inline void record_set_reason(struct store_operation *record, enum reason_code code,
+				     struct str text)
+{
+	record->reason = text;
+	record->reason_code = code;
+	record->retry_after = (struct retry_after){0};
+	record->probe_doubt = STR("");
 }
 
 /* Is its stored response the one that left it unknown? A job's is the one that accepted it. */

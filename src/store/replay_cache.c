@@ -34,25 +34,12 @@ struct replay_cache {
 /* Move the operation's strings to `out`, unless that is NULL. Returns their size with NULs. */
 static size_t move_texts(struct store_operation *op, char *out)
 {
-	struct str *texts[] = {&op->account,
-			       &op->token,
-			       &op->method,
-			       &op->path,
-			       &op->action,
-			       &op->upstream,
-			       &op->retry_of,
-			       &op->probe,
-			       &op->reference,
-			       &op->resource,
-			       &op->reason,
-			       &op->decided_by,
-			       &op->answer.headers,
-			       &op->answer.body,
-			       &op->job.state,
-			       &op->summary,
-			       &op->header_digests,
-			       &op->refusal,
-			       NULL};
+	struct str *texts[] = {
+		&op->account,	 &op->token,	      &op->method,	&op->path,
+		&op->action,	 &op->upstream,	      &op->retry_of,	&op->probe,
+		&op->reference,	 &op->resource,	      &op->reason,	&op->probe_doubt,
+		&op->decided_by, &op->answer.headers, &op->answer.body, &op->job.state,
+		&op->summary,	 &op->header_digests, &op->refusal,	NULL};
 	size_t size = 0;
 
 	for (struct str **text = texts; *text; text++) {

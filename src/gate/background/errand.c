@@ -556,11 +556,15 @@ static void settle(struct errand *errand)
 		command->operation.reason = errand->reason;
 	if (is_duplicate(errand) && !command->operation.reason.len)
 		command->operation.reason = STR("the upstream responded to a retry");
+	if (errand->event == EVENT_REFUSED && errand->ask.has_other_amount)
+		command->operation.reason_code = REASON_OTHER_AMOUNT;
+	if (errand->event == EVENT_LOST_SIGHT && record_is_unconfirmed(errand->operation)) {
+		record_set_reason(&command->operation, REASON_UNCONFIRMED,
+				  errand->operation->reason);
+		command->operation.probe_doubt = errand->operation->probe_doubt;
+	}
 	if (errand->event == EVENT_LOST_SIGHT)
-		command->operation.reason = retry_after_write(
-			record_is_unconfirmed(errand->operation) ? errand->operation->reason
-								 : command->operation.reason,
-			errand->wait, &errand->command_mem);
+		command->operation.retry_after = errand->wait;
 	if (errand->is_stalled && errand->event == EVENT_NOT_SENT &&
 	    errand->operation->is_version_2) {
 		command->operation.reason = errand->reason;

@@ -8,6 +8,13 @@
 
 #include <sys/param.h>
 
+int64_t retry_after_end_ms(int seconds, int64_t now_ms)
+{
+	if (seconds <= 0)
+		return 0;
+	return now_ms + (int64_t)MIN(seconds, RETRY_AFTER_LIMIT_S) * 1000;
+}
+
 /* Meanwhile, the operation is due at the end of the store's lease. */
 bool plan_is_probing(const struct policy *policy, const struct store_operation *operation,
 		     int64_t now_ms)
@@ -17,7 +24,7 @@ bool plan_is_probing(const struct policy *policy, const struct store_operation *
 
 	return probe && probe->get.len && running_ms >= 0 && running_ms < probe->timeout_ms &&
 	       now_ms - operation->updated_ms >= probe->settle_ms &&
-	       retry_after_read(operation->reason, now_ms).until_ms <= now_ms;
+	       record_retry_after_ms(operation, now_ms) <= now_ms;
 }
 
 bool plan_shared_key_has_expired(const struct policy *policy,

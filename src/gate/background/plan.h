@@ -22,6 +22,9 @@ enum {
 bool plan_shared_key_has_expired(const struct policy *policy,
 				 const struct store_operation *operation, int64_t now_ms);
 
+/* When a Retry-After of `seconds` ends; 0 if it is not positive. */
+int64_t retry_after_end_ms(int seconds, int64_t now_ms);
+
 /* When to try next after one that was in vain (Unix time); INT64_MAX: no more by itself. */
 int64_t plan_next_ms(const struct next_facts *facts, uint32_t random);
 

@@ -614,12 +614,14 @@ static void judge(struct trial *trial)
 static struct str settled_doubt(const struct trial *trial)
 {
 	const struct next_facts facts = facts_of(trial);
+	struct str why = inquiry_public_reason(str_from(trial->ask.why));
 
 	if (!trial->asked_ms || trial->ask.verdict != INQUIRY_DOUBT || trial->ask.had_no_turn ||
 	    trial->throttled_ms || trial->found.operation.job.accepted_ms ||
 	    trial->asked_ms < next_settled_ms(&facts))
 		return STR("");
-	return inquiry_public_reason(str_from(trial->ask.why));
+	why.len -= str_ends_with(why, STR("."));
+	return why;
 }
 
 void trial_postpone(struct trial *trial, int64_t next_ms)
@@ -629,11 +631,17 @@ void trial_postpone(struct trial *trial, int64_t next_ms)
 	command->postpone.next_ms = trial->throttled_ms && trial->is_wished
 					    ? trial->throttled_ms
 					    : MAX(next_ms, trial->throttled_ms);
-	if (trial->throttled_ms || (trial->outcome && policy_is_declared_write(&trial->policy)))
-		command->operation.reason = retry_after_write(
-			probe_doubt_write(trial->found.operation.reason, settled_doubt(trial),
-					  &trial->move_mem),
-			(struct retry_after){trial->throttled_ms, true}, &trial->move_mem);
+	if (trial->throttled_ms || (trial->outcome && policy_is_declared_write(&trial->policy))) {
+		const struct store_operation *found = &trial->found.operation;
+
+		record_set_reason(&command->operation, found->reason_code,
+				  found->reason.len || found->job.accepted_ms
+					  ? found->reason
+					  : STR("the outcome is unknown"));
+		command->operation.retry_after =
+			(struct retry_after){trial->throttled_ms, trial->throttled_ms != 0};
+		command->operation.probe_doubt = settled_doubt(trial);
+	}
 	trial_add_stop(trial, command);
 	trial_submit(trial);
 }

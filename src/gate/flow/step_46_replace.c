@@ -15,18 +15,25 @@
 #include "base/err.h"
 #include "gate/restore_hold.h"
 
+static enum reason_code code_of(const struct request *request)
+{
+	const struct store_operation *write = &request->command.operation;
+
+	return write->is_dispatched || request->is_reuse ||
+			       operation_id_equal(&request->replaces, &write->id)
+		       ? REASON_REPLACED
+		       : REASON_OTHER;
+}
+
 static struct str reason_of(const struct request *request)
 {
 	if (request->command.operation.is_dispatched)
-		return STR(REASON_REPLACED
-			   "a retry with another credential after the upstream's 401");
+		return STR("replaced by a retry with another credential after the upstream's 401");
 	if (request->is_reuse)
-		return STR(REASON_REPLACED
-			   "another request with the same business key before it was "
+		return STR("replaced by another request with the same business key before it was "
 			   "sent");
-	if (operation_id_equal(&request->replaces, &request->command.operation.id))
-		return STR(REASON_REPLACED
-			   "another request with the same idempotency key before it "
+	if (code_of(request) == REASON_REPLACED)
+		return STR("replaced by another request with the same idempotency key before it "
 			   "was sent");
 	return STR("an approval rule was added before it was sent");
 }
@@ -47,6 +54,7 @@ static enum step cancel(struct request *request)
 				.epoch = there.epoch,
 				.account = there.account,
 				.reason = reason_of(request),
+				.reason_code = code_of(request),
 				.decided_by = STR("gate"),
 			},
 	};

@@ -131,6 +131,11 @@ static void check_searched_values(struct request *request)
 	}
 }
 
+static bool has_other_amount(const struct request *request)
+{
+	return request->event == EVENT_REFUSED && request->ask && request->ask->has_other_amount;
+}
+
 enum step step_settle_start(struct request *request)
 {
 	give_up_if_last(request);
@@ -154,9 +159,7 @@ enum step step_settle_start(struct request *request)
 	} else if (request->forward.done) { /* else nothing was sent */
 		forward_settlement(&request->forward, request->account, &request->command);
 		if (request->event == EVENT_LOST_SIGHT && policy_first_look_ms(&request->policy))
-			request->command.operation.reason =
-				retry_after_write(request->command.operation.reason,
-						  asked_wait(request), request->mem);
+			request->command.operation.retry_after = asked_wait(request);
 	}
 	if (request->event == EVENT_SUCCEEDED && !request->settle_pause_ms &&
 	    request->policy.action && request->policy.action->probe.get.len)
@@ -166,7 +169,9 @@ enum step step_settle_start(struct request *request)
 	if (request->has_given_up) {
 		request->command.move.event = EVENT_REFUSED;
 		request->command.move.answer = (struct store_answer){0};
-		request->command.operation.reason = request->given_up;
+		record_set_reason(&request->command.operation,
+				  has_other_amount(request) ? REASON_OTHER_AMOUNT : REASON_OTHER,
+				  request->given_up);
 	}
 	return request_ask(request);
 }
@@ -203,7 +208,7 @@ static enum step tell_found(struct request *request)
 
 static enum step tell_given_up(struct request *request)
 {
-	bool differs = str_starts_with(request->given_up, STR(ASK_OTHER_AMOUNT));
+	bool differs = has_other_amount(request);
 
 	request->result.outcome = differs ? OUTCOME_CONFLICT : OUTCOME_NOT_SENT;
 	return request_problem(request,

@@ -1,3 +1,1 @@
-sources += files(
-  'next_action.c',
-  'retry_after.c')
+sources += files('next_action.c')

@@ -186,16 +186,17 @@ static bool may_send_now(const struct next_facts *facts)
 static struct next_action before_probe(const struct next_facts *facts)
 {
 	const struct action *action = facts->policy.action;
-	const struct retry_after wait = retry_after_read(facts->operation->reason, facts->now_ms);
+	int64_t wait_ms = record_retry_after_ms(facts->operation, facts->now_ms);
 
 	if (facts->operation->job.accepted_ms)
 		return action_of(NEXT_POLL, CAUSE_NONE, 0);
-	if (wait.until_ms > facts->now_ms)
-		return action_of(NEXT_WAIT, CAUSE_RETRY_AFTER, wait.until_ms);
+	if (wait_ms > facts->now_ms)
+		return action_of(NEXT_WAIT, CAUSE_RETRY_AFTER, wait_ms);
 	if (facts->trigger == TRIGGER_PROBE_ONLY && action && action->probe.get.len)
 		return action_of(NEXT_PROBE, CAUSE_NONE, 0);
 	/* A probe that is always throttled must not keep a safe resend from its turn. */
-	if ((wait.is_of_probe || !next_can_probe(facts)) && next_may_resend(facts))
+	if ((facts->operation->retry_after.is_of_probe || !next_can_probe(facts)) &&
+	    next_may_resend(facts))
 		return action_of(NEXT_RESEND, CAUSE_NONE, 0);
 	return action_of(next_can_probe(facts) ? NEXT_PROBE : NEXT_OPERATOR, CAUSE_NONE, 0);
 }
@@ -276,7 +277,7 @@ static struct next_facts next_attempt(const struct next_facts *facts)
 
 	attempt.trigger = TRIGGER_SCHEDULE;
 	attempt.now_ms = MAX(has_begun ? now_ms : MAX(now_ms, write->due_ms),
-			     retry_after_read(write->reason, now_ms).until_ms);
+			     record_retry_after_ms(write, now_ms));
 	attempt.probed_ms = attempt.now_ms;
 	attempt.expects_late_probe = next_keeps_late_probe(write) && !next_may_resend(&attempt);
 	return attempt;
@@ -350,7 +351,7 @@ static int64_t recovery_ms(const struct next_facts *facts)
 	const struct store_operation *write = facts->operation;
 	const struct action *action = facts->policy.action;
 	int64_t now_ms = facts->now_ms, settle_ms = next_settled_ms(facts) - now_ms;
-	int64_t asked_ms = retry_after_read(write->reason, now_ms).until_ms - now_ms;
+	int64_t asked_ms = record_retry_after_ms(write, now_ms) - now_ms;
 	bool is_scheduled = record_is_scheduled(write), is_taken = record_is_unconfirmed(write);
 	int64_t next_ms =
 		is_scheduled ? MIN(write->due_ms - now_ms, RECOVERY_WAIT_MAX_MS) : RECOVERY_WAIT_MS;

@@ -7,7 +7,7 @@
 #ifndef GATE_NEXT_ACTION_H
 #define GATE_NEXT_ACTION_H
 
-#include "gate/next/retry_after.h"
+#include "gate/policy.h"
 #include "store/record.h"
 
 /* What started the reconciliation attempt that asks. */

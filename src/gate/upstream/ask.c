@@ -252,7 +252,8 @@ static enum inquiry_verdict found_other_amount(struct ask *ask, struct str point
 	struct str field = inquiry_show(pointer, ask->mem);
 
 	ask->why = arena_printf(ask->mem,
-				ASK_OTHER_AMOUNT
+				"This request was not sent, because the lookup found its business "
+				"key with another "
 				"`%.*s`. Send the value that the upstream has, or add the field to "
 				"`by` and to the lookup's search if these are two writes. If the "
 				"upstream changes that field, mark it server_assigned.",

@@ -22,9 +22,6 @@ enum { ASK_ANSWER_MAX = 1024 * 1024, ASK_PAGE_MAX = 4 * 1024 * 1024 /* of a scan
 
 /* The reason of an operation that a look-up found done. */
 #define ASK_THERE_ALREADY "the resource already existed (lookup)"
-/* Starts the reason of a write that fails with 422. It is stored, so it never changes. */
-#define ASK_OTHER_AMOUNT                                                                           \
-	"This request was not sent, because the lookup found its business key with another "
 
 /* Which request of an HTTP probe or lookup is in flight: see ask_http.c. */
 enum ask_round { ASK_FIRST, ASK_AFTER_ABSENCE, ASK_AFTER_REJECTION };

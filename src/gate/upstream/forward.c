@@ -188,7 +188,7 @@ static const char *reason_of(const struct forward *forward)
 	switch (forward->event) {
 	case EVENT_LOST_SIGHT:
 		if (forward->is_unconfirmed)
-			return REASON_UNCONFIRMED;
+			return UNCONFIRMED_TEXT;
 		if (forward->was_uncertain && !forward->failure)
 			return "the response to the retry does not say whether the earlier attempt "
 			       "executed";
@@ -398,6 +398,8 @@ void forward_settlement(struct forward *forward, struct str account, struct stor
 	command->operation.job.state = forward->facts.job_state;
 	if (forward->event != EVENT_NOT_SENT) /* that is no end; its try says why */
 		command->operation.reason = str_from(forward->reason);
+	if (forward->event == EVENT_LOST_SIGHT && forward->is_unconfirmed)
+		command->operation.reason_code = REASON_UNCONFIRMED;
 	if (forward->event == EVENT_SUCCEEDED && forward->facts.budget_id.len)
 		budget_hash(account, upstream_realm(policy_upstream(policy)),
 			    forward->facts.budget_id, &command->move.opens);

@@ -27,7 +27,7 @@ void success_apply(struct forward *forward)
 		return;
 	if (match == MATCHES_NOTHING) {
 		forward->event = EVENT_LOST_SIGHT;
-		forward->failure = REASON_UNCONFIRMED;
+		forward->failure = UNCONFIRMED_TEXT;
 		forward->is_unconfirmed = true;
 		return;
 	}

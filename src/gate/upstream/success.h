@@ -4,6 +4,8 @@
 
 #include "gate/upstream/forward.h"
 
+#define UNCONFIRMED_TEXT "the response did not match succeeded_when"
+
 /* Corrects forward->event, once the body has been read or has turned out to be unreadable. */
 void success_apply(struct forward *forward);
 

@@ -208,6 +208,30 @@ static void write_http_writes(struct json_writer *json, const struct store_opera
 	json_close_array(json);
 }
 
+static void write_reason(struct json_writer *json, const struct store_operation *operation)
+{
+	const struct retry_after *wait = &operation->retry_after;
+	struct str reason = operation->reason;
+	char until[25];
+	struct buf text;
+
+	if (operation->state != STATE_UNKNOWN || (!operation->probe_doubt.len && !wait->until_ms)) {
+		json_put_text(json, "reason", reason);
+		return;
+	}
+	buf_init(&text, INT32_MAX);
+	buf_append(&text, reason.at, reason.len - str_ends_with(reason, STR(".")));
+	if (operation->probe_doubt.len)
+		buf_printf(&text, "; the probe is inconclusive: %.*s",
+			   STR_ARG(operation->probe_doubt));
+	time_format(wait->until_ms, until);
+	if (wait->until_ms)
+		buf_printf(&text, "; the %s's Retry-After ends at %s",
+			   wait->is_of_probe ? "probe" : "write", until);
+	json_put_text(json, "reason", text.is_spoiled ? reason : buf_str(&text));
+	buf_fini(&text);
+}
+
 static void write_state(struct json_writer *json, const struct store_operation *operation,
 			bool is_for_caller)
 {
@@ -243,7 +267,7 @@ static void write_state(struct json_writer *json, const struct store_operation *
 	if (!is_for_caller && str_find(resource, '/') < resource.len)
 		resource = path_mask(resource, &room);
 	json_put_text(json, "resource", resource);
-	json_put_text(json, "reason", operation->reason);
+	write_reason(json, operation);
 	json_put_text(json, "decided_by", operation->decided_by);
 	json_name(json, "attempt_count");
 	json_integer(json, operation->attempts);

@@ -164,12 +164,15 @@ void approval_say_end(const struct store_approval *approval, const struct store_
 		      struct store_operation *record)
 {
 	if (approval->stand == APPROVAL_DENIED) {
-		record->reason = command->consent.why.len ? command->consent.why
-							  : STR("the approval request was denied");
+		record_set_reason(record, REASON_OTHER,
+				  command->consent.why.len
+					  ? command->consent.why
+					  : STR("the approval request was denied"));
 		record->decided_by = command->consent.by;
 		return;
 	}
-	record->reason = STR("the approval request expired without approval");
+	record_set_reason(record, REASON_OTHER,
+			  STR("the approval request expired without approval"));
 	record->decided_by = STR("gate");
 }
 

@@ -176,7 +176,8 @@ static int cancel_abandoned(struct ledger *ledger, int64_t op, int64_t now_ms, s
 	    time_add(record->updated_ms, rule.plain_ms) > now_ms)
 		return r < 0 ? r : 0;
 	record->state = STATE_CANCELLED;
-	record->reason = STR("its client did not retry it within its retention");
+	record_set_reason(record, REASON_OTHER,
+			  STR("its client did not retry it within its retention"));
 	record->decided_by = STR("gate");
 	ledger->counts[STATE_QUEUED]--;
 	r = ledger_follow(ledger, &rule, &step, &cancel);

@@ -18,7 +18,7 @@ static int interrupt(struct ledger *ledger, struct store_operation *record)
 	require(operation_move(STATE_RUNNING, EVENT_LOST_SIGHT, &record->state) == 0);
 	record->updated_ms = ledger->now_ms;
 	if (!record_is_unconfirmed(record))
-		record->reason = str_from(stopped_reason);
+		record_set_reason(record, REASON_OTHER, str_from(stopped_reason));
 	record->decided_by = STR("");
 	record->tries = 0;
 	record->due_ms = rule.probe.bytes.len || rule.flags & RULE_REQUEST ? ledger->now_ms : 0;

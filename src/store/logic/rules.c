@@ -271,6 +271,17 @@ static void replace_if_given(struct str *text, struct str given)
 		*text = given;
 }
 
+static void replace_reason_if_given(struct store_operation *record,
+				    const struct store_operation *given)
+{
+	if (!given->reason.len)
+		return;
+	record_set_reason(record, given->reason_code, given->reason);
+	record->retry_after = given->retry_after;
+	if (given->probe_doubt.len)
+		record->probe_doubt = given->probe_doubt;
+}
+
 /* Asking is one command, answering another; and what was asked about is sent by the dispatcher
  * alone, which looks at what was agreed to. */
 static bool is_for_people(const struct store_operation *record, enum operation_event event)
@@ -349,16 +360,18 @@ int record_move(struct store_operation *record, const struct store_command *comm
 	if (record_is_unconfirmed(record) &&
 	    (next == STATE_UNKNOWN || command->move.event == EVENT_RESENT)) {
 		if (record_is_unconfirmed(given))
-			record->reason = given->reason;
+			replace_reason_if_given(record, given);
 		return 0;
 	}
-	if (record_says_anew(command, next))
-		record->reason = record->decided_by = STR("");
+	if (record_says_anew(command, next)) {
+		record_set_reason(record, REASON_OTHER, STR(""));
+		record->decided_by = STR("");
+	}
 	if (command->kind == STORE_SETTLE && next == STATE_FAILED && !record->was_uncertain)
 		record->refusal = given->refusal;
 	replace_if_given(&record->reference, given->reference);
 	replace_if_given(&record->resource, given->resource);
-	replace_if_given(&record->reason, given->reason);
+	replace_reason_if_given(record, given);
 	replace_if_given(&record->decided_by, given->decided_by);
 	return 0;
 }
@@ -389,13 +402,13 @@ int record_postpone(struct store_operation *record, const struct store_command *
 	    record->epoch != command->operation.epoch)
 		return STORE_LOST;
 	replace_if_given(&record->job.state, command->operation.job.state);
-	replace_if_given(&record->reason, command->operation.reason);
+	replace_reason_if_given(record, &command->operation);
 	record->due_ms = command_next_ms(&command->postpone, record->updated_ms, now_ms);
 	if (!is_job || !record->is_version_2 || command->poll == POLL_FAILED) {
 		record->tries++;
 	} else if (command->poll == POLL_ANSWERED && record->tries) {
 		record->tries = 0;
-		record->reason = STR("");
+		record_set_reason(record, REASON_OTHER, STR(""));
 	}
 	return 0;
 }

@@ -291,6 +291,8 @@ static int run(struct migration *migration, struct migration_report *report)
 	if (r == 0)
 		r = pg_migrate(migration->db, options->url, options->log);
 	if (r == 0 && !report->was_copied)
+		r = pg_check_exclusion(migration->db, &(bool){false});
+	if (r == 0 && !report->was_copied)
 		r = transfer(migration, note, report);
 	if (r == 0)
 		r = activate(migration, note);

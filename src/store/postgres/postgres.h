@@ -60,7 +60,10 @@ extern const struct env env_database;
  * These three return 0, or a failure and db->why.
  */
 int pg_migrate(struct pg_connection *db, const char *url, struct log *log);
-/* After that: is pg_exclude_older() still due? FAIL_CONFIG while an older gateway is running. */
+/*
+ * After that: is pg_exclude_older() still due? If so, this release's columns are added and filled.
+ * FAIL_CONFIG while an older gateway is running.
+ */
 int pg_check_exclusion(struct pg_connection *db, bool *out_admits_older);
 /* Apply the remaining migrations. */
 int pg_exclude_older(struct pg_connection *db, const char *url, struct log *log);

@@ -3,7 +3,7 @@
 
 #include "store/postgres/upgrade.h"
 
-/* The last that release 0.10.0 opens. Migration 7 adds nothing that a statement needs. */
+/* The last that release 0.10.0 opens. pg_check_exclusion() adds the columns of migration 7. */
 enum { USABLE_VERSION = 6 };
 
 /* compatibility.sql, and then the file of each version. */
@@ -53,7 +53,7 @@ int pg_check_exclusion(struct pg_connection *db, bool *out_admits_older)
 
 	pg_schema_init(&schema, migrations);
 	*out_admits_older = version < PG_SCHEMA_VERSION;
-	return r == 0 && *out_admits_older ? pg_refuse_older_gateways(db, &schema, version) : r;
+	return r == 0 && *out_admits_older ? pg_prepare_upgrade(db, &schema, version) : r;
 }
 
 int pg_exclude_older(struct pg_connection *db, const char *url, struct log *log)

@@ -20,7 +20,7 @@ enum pg_table {
 	CACHED_TABLES,
 };
 
-enum { PG_COLUMNS_MAX = 64, PG_INLINE_RESPONSE_MAX = 4096 };
+enum { PG_COLUMNS_MAX = 72, PG_INLINE_RESPONSE_MAX = 4096 };
 
 /* Unused bytes are zero. For every kind of key, `number` names the row's advisory lock. */
 union pg_key {

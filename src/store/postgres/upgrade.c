@@ -67,15 +67,14 @@ struct upgrade {
 	int wanted;
 	struct log *log;
 	bool is_announced;
+	bool only_prepares; /* see pg_prepare_upgrade() */
 };
 
 static int upgrade_step(struct pg_connection *db, struct upgrade *upgrade);
 static void log_progress(const struct upgrade *upgrade, bool is_done);
 
-int pg_upgrade(struct pg_connection *db, const char *url, const struct pg_schema *schema,
-	       int wanted, struct log *log)
+static int run_steps(struct pg_connection *db, struct upgrade upgrade)
 {
-	struct upgrade upgrade = {url, schema, wanted, log};
 	int timeout_ms = db->timeout_ms, r = UPGRADE_CONTINUES;
 	int64_t until_ms = 0;
 
@@ -105,6 +104,19 @@ int pg_upgrade(struct pg_connection *db, const char *url, const struct pg_schema
 		 r == FAIL_BUSY ? "a long transaction, such as that of pg_dump"
 				: "an upgrade that another process began");
 	return FAIL_STORE;
+}
+
+int pg_upgrade(struct pg_connection *db, const char *url, const struct pg_schema *schema,
+	       int wanted, struct log *log)
+{
+	return run_steps(db, (struct upgrade){url, schema, wanted, log});
+}
+
+int pg_prepare_upgrade(struct pg_connection *db, const struct pg_schema *schema, int version)
+{
+	return run_steps(
+		db,
+		(struct upgrade){.schema = schema, .wanted = version + 1, .only_prepares = true});
 }
 
 /* The events and fields of a SQLite store's migration. */
@@ -161,7 +173,8 @@ static int check_later_schema(struct pg_connection *db, int known, int version)
  * The upgrade locks older gateways out, so it must not take running ones by surprise. They send
  * eight heartbeats per lease, while the row of a crashed one stands still until it is deleted.
  */
-int pg_refuse_older_gateways(struct pg_connection *db, const struct pg_schema *schema, int version)
+static int refuse_older_gateways(struct pg_connection *db, const struct pg_schema *schema,
+				 int version)
 {
 	const char *oldest = "0";
 	struct hash first = {0};
@@ -307,7 +320,11 @@ static int upgrade_step(struct pg_connection *db, struct upgrade *upgrade)
 	if (!has_lock)
 		return UPGRADE_ELSEWHERE;
 	if (version > 0)
-		r = pg_refuse_older_gateways(db, schema, version);
+		r = refuse_older_gateways(db, schema, version);
+	if (r == 0 && upgrade->only_prepares) {
+		r = pg_script(db, pause_gateways_sql);
+		return r == 0 ? pg_script(db, schema->migrations[version].sql) : r;
+	}
 	if (r == 0 && schema->migrations[version].index)
 		r = build_index(db, upgrade->url, &schema->migrations[version]);
 	return r == 0 ? apply_up_to_next_index(db, schema, version, upgrade->wanted) : r;

@@ -31,7 +31,10 @@ void pg_schema_init(struct pg_schema *schema, struct pg_migration *migrations);
 int pg_upgrade(struct pg_connection *db, const char *url, const struct pg_schema *schema,
 	       int wanted, struct log *log);
 
-/* FAIL_CONFIG if the migrations after `version` would exclude a running gateway. Takes seconds. */
-int pg_refuse_older_gateways(struct pg_connection *db, const struct pg_schema *schema, int version);
+/*
+ * Runs the migration after `version`, which must be repeatable, but leaves the schema at that
+ * version. Does nothing if it is later by now. Returns as pg_upgrade().
+ */
+int pg_prepare_upgrade(struct pg_connection *db, const struct pg_schema *schema, int version);
 
 #endif

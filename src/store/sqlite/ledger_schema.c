@@ -177,6 +177,36 @@ static const char *const migrations[] = {
 	/* 12: keeps out the releases that can store keys under a version 1 file */
 	"",
 };
+
+/*
+ * The rest of version 12. Statements need these columns from the start, and 0.10.0 ignores them.
+ * That release stored the facts as phrases in `reason`, and may add more until it is excluded.
+ */
+static const char add_reason_columns[] =
+	"ALTER TABLE operation ADD COLUMN reason_code INTEGER NOT NULL DEFAULT 0;"
+	"ALTER TABLE operation ADD COLUMN retry_after_ms INTEGER NOT NULL DEFAULT 0;"
+	"ALTER TABLE operation ADD COLUMN retry_after_of_probe INTEGER NOT NULL DEFAULT 0;"
+	"ALTER TABLE operation ADD COLUMN probe_doubt TEXT NOT NULL DEFAULT '';";
+#define DOUBT "'; the probe is inconclusive: '"
+static const char convert_reasons[] =
+	"UPDATE operation SET reason_code = NOT reason_code WHERE state < 5 AND reason_code <>"
+	" (reason GLOB 'the response did not match succeeded_when*');"
+	"UPDATE operation SET retry_after_of_probe = substr(reason, -52, 5) = 'probe',"
+	" retry_after_ms = coalesce(1000 * strftime('%s', substr(reason, -24, 19))"
+	"  + substr(reason, -4, 3), 0), reason = substr(reason, 1, length(reason) - 58)"
+	" WHERE state < 5 AND state > 2 AND substr(reason, -58, 34) IN"
+	" ('; the write''s Retry-After ends at ', '; the probe''s Retry-After ends at ');"
+	"UPDATE operation SET probe_doubt = substr(reason, instr(reason, " DOUBT ") + 29),"
+	" reason = substr(reason, 1, instr(reason, " DOUBT ") - 1)"
+	" WHERE state < 5 AND state > 2 AND instr(reason, " DOUBT ");"
+	"UPDATE operation SET reason_code = ended.code FROM (SELECT op, CASE"
+	"  WHEN state = 7 AND decided_by = 'gate' AND reason GLOB 'replaced by *' THEN 2"
+	"  WHEN reason = 'it did not execute, and is not sent after its `for` has passed' THEN 3"
+	"  WHEN reason GLOB 'This request was not sent, because the lookup found its business '"
+	"   || 'key with another *' THEN 4 ELSE 0 END AS code"
+	"  FROM operation WHERE state > 5 AND action <> '') AS ended"
+	" WHERE operation.op = ended.op AND reason_code <> ended.code;";
+
 /* An existing store stays at the last version that 0.10.0 opens until ledger_exclude_older(). */
 enum { USABLE_VERSION = 11 };
 enum { MIGRATIONS = sizeof(migrations) / sizeof(migrations[0]) };
@@ -249,11 +279,14 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 	[SQL_OPERATION_INSERT] = INSERT_OPERATIONS(ONE),
 	[SQL_OPERATIONS_INSERT] = INSERT_OPERATIONS(EIGHT),
 	[SQL_OPERATION_GET] = "SELECT " ROW ", uncertain, accepted_ms, job_state, abs(due), origin,"
-			      " header_digests, refusal FROM operation WHERE op = ?1",
+			      " header_digests, refusal, reason_code, retry_after_ms,"
+			      " retry_after_of_probe, probe_doubt FROM operation WHERE op = ?1",
 	[SQL_OPERATION_SETTLE] = UPDATE_ROW " WHERE op = ?1", /* leaves the due indexes alone */
 	[SQL_OPERATION_MOVE] =
 		UPDATE_ROW ", uncertain = ?11, accepted_ms = ?12, job_state = ?14,"
-			   " due = ?15, scheduled = ?16, refusal = ?17 WHERE op = ?1",
+			   " due = ?15, scheduled = ?16, refusal = ?17, reason_code = ?18,"
+			   " retry_after_ms = ?19, retry_after_of_probe = ?20, probe_doubt = ?21"
+			   " WHERE op = ?1",
 	[SQL_OPERATION_REFERENCED] = WITH_REFERENCE
 	" AND op <> ?4 AND (?5 = '' OR path = ?5 COLLATE NOCASE) AND account = ?6 AND action = ?7",
 	[SQL_OPERATION_WITH_RESULT] =
@@ -593,6 +626,22 @@ static int run_migration(sqlite3 *db, int version)
 	return rc;
 }
 
+static int prepare_reasons(sqlite3 *db, bool converts)
+{
+	bool has_columns = sqlite3_exec(db, "SELECT probe_doubt FROM operation LIMIT 0", NULL, NULL,
+					NULL) == SQLITE_OK;
+	int rc;
+
+	if (has_columns && !converts)
+		return SQLITE_OK;
+	rc = sqlite3_exec(db, "BEGIN IMMEDIATE", NULL, NULL, NULL);
+	if (rc == SQLITE_OK && !has_columns)
+		rc = sqlite3_exec(db, add_reason_columns, NULL, NULL, NULL);
+	if (rc == SQLITE_OK)
+		rc = sqlite3_exec(db, convert_reasons, NULL, NULL, NULL);
+	return rc == SQLITE_OK ? sqlite3_exec(db, "COMMIT", NULL, NULL, NULL) : rc;
+}
+
 void ledger_log_migration(struct sqlite_ledger *ledger, int percent)
 {
 	struct log_line line;
@@ -637,6 +686,8 @@ int ledger_migrate(struct sqlite_ledger *ledger, char *why, size_t why_size)
 	for (; rc == SQLITE_OK && version < wanted; version++)
 		rc = run_migration(db, version);
 	ledger->base.engine.admits_older = version < MIGRATIONS;
+	if (rc == SQLITE_OK)
+		rc = prepare_reasons(db, version < MIGRATIONS);
 	if (rc == SQLITE_OK)
 		return 0;
 	snprintf(why, why_size, "%s cannot be read or written: %s%s", path, sqlite3_errmsg(db),

@@ -19,6 +19,9 @@
 #define RESULT_COLUMNS(o)                                                                          \
 	COL((o)->reference), COL((o)->reason), COL((o)->decided_by), COL((o)->resource),           \
 		COL((o)->was_uncertain), COL((o)->job.accepted_ms)
+#define REASON_COLUMNS(o)                                                                          \
+	COL((o)->reason_code), COL((o)->retry_after.until_ms), COL((o)->retry_after.is_of_probe),  \
+		COL((o)->probe_doubt)
 #define RULE_COLUMNS(r)                                                                            \
 	COL((r)->flags), COL((r)->plain_ms), COL((r)->until_ms), COL((r)->lock), COL((r)->fence),  \
 		COL((r)->version), COL((r)->budget), COL((r)->spends.minor_units),                 \
@@ -144,7 +147,7 @@ static int operation_get(struct ledger *ledger, int64_t op, struct arena *mem,
 	return sql_get(ledger, SQL_OPERATION_GET, CELLS(COL(op)), mem,
 		       CELLS(REQUEST_COLUMNS(out), STATE_COLUMNS(out), RESULT_COLUMNS(out),
 			     COL(out->job.state), COL(out->due_ms), COL(out->origin.request),
-			     COL(out->header_digests), COL(out->refusal)));
+			     COL(out->header_digests), COL(out->refusal), REASON_COLUMNS(out)));
 }
 
 static int expired_get(struct ledger *ledger, int64_t op, enum operation_state *out_state,
@@ -159,7 +162,7 @@ static int update_operation(struct ledger *ledger, const struct store_operation 
 	struct running *slot = running_slot(ledger, op, op);
 	struct str job_state = record->job.accepted_ms ? record->job.state : STR("");
 	bool is_plain = slot && !record->due_ms && !record->job.accepted_ms &&
-			!record->was_uncertain && !record->refusal.len;
+			!record->was_uncertain && !record->refusal.len && !record->reason_code;
 
 	if (slot)
 		slot->op = 0;
@@ -170,7 +173,7 @@ static int update_operation(struct ledger *ledger, const struct store_operation 
 	return RUN(ledger, SQL_OPERATION_MOVE, COL(op), STATE_COLUMNS(record),
 		   RESULT_COLUMNS(record), COL(record->first_created), COL(job_state),
 		   DUE_COLUMNS(record->state, record->due_ms),
-		   BLOB(record->refusal.at, record->refusal.len));
+		   BLOB(record->refusal.at, record->refusal.len), REASON_COLUMNS(record));
 }
 
 static int operation_put(struct ledger *ledger, const struct store_operation *record)

@@ -54,7 +54,7 @@ PATTERNS = {
 
 def skip_reason(node_id):
     name = node_id.partition('[')[0]
-    if 'upgrade/test_exclusion.py' in name:
+    if 'upgrade/test_exclusion.py' in name or 'upgrade/test_reasons.py' in name:
         return None
     return next((reason for reason, patterns in PATTERNS.items()
                  if any(fnmatch.fnmatch(name, pattern) for pattern in patterns)), None)

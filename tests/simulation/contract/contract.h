@@ -110,7 +110,7 @@ struct symptom {
 	const struct symptom *of_reads; /* NULL: the same */
 };
 
-struct retry_after {
+struct asked_pause {
 	int64_t given, until; /* from now(); or 0 */
 };
 
@@ -185,7 +185,7 @@ struct submission {
 	int64_t recovered; /* when a probe or an operator revealed it */
 	bool may_lack_response, is_rate_limited;
 	bool met_outage; /* which left its outcome open */
-	struct retry_after next_send, next_probe;
+	struct asked_pause next_send, next_probe;
 	int fence;
 	bool was_unclear;		/* some arrival of it was not rejected at once */
 	bool is_accepted;		/* as a job */
@@ -389,7 +389,7 @@ void outage_note_health(bool is_healthy);
 void outage_check_trial(const struct submission *write, const struct symptom *symptom);
 void outage_check_unknown_writes(const struct submission *write);
 /* Checks an arrival against the last Retry-After, and notes the next. `symptom` may be NULL. */
-void outage_check_patience(struct retry_after *last, const struct symptom *symptom);
+void outage_check_patience(struct asked_pause *last, const struct symptom *symptom);
 
 /* access.c */
 

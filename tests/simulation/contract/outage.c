@@ -182,7 +182,7 @@ void outage_check_unknown_writes(const struct submission *write)
 }
 
 /* A crash can lose the response. In other histories, so can a stall, and the clock steps. */
-void outage_check_patience(struct retry_after *last, const struct symptom *symptom)
+void outage_check_patience(struct asked_pause *last, const struct symptom *symptom)
 {
 	if (!contract.has_queues)
 		return;
@@ -192,8 +192,8 @@ void outage_check_patience(struct retry_after *last, const struct symptom *sympt
 			violate(impatient,
 				text_of("%d ms early", (int)((last->until - now()) / MS)));
 	}
-	*last = (struct retry_after){0};
+	*last = (struct asked_pause){0};
 	if (symptom && symptom->retry_after_s && !world.is_gateway_down)
-		*last = (struct retry_after){now(),
+		*last = (struct asked_pause){now(),
 					     now() + (int64_t)symptom->retry_after_s * SECOND};
 }

@@ -6,8 +6,6 @@
 #include "gate_test.h"
 
 #include "core/rules/inquiry.h"
-#include "gate/next/retry_after.h"
-#include "gate/upstream/ask.h"
 #include "gate/view/attempt_note.h"
 #include "store/blocking.h"
 #include "store/cluster/member.h"
@@ -15,50 +13,19 @@
 #include "store/migrate/migrate.h"
 #include "store/sqlite/ledger.h"
 
-#define TIME	"2023-11-14T22:13:20.000Z"
-#define TIME_MS INT64_C(1700000000000)
-
-static void reasons_keep_their_phrases(void **state)
+static void reasons_keep_their_codes(void **state)
 {
 	(void)state;
-	assert_string_equal(REASON_UNCONFIRMED, "the response did not match succeeded_when");
-	assert_string_equal(REASON_REPLACED, "replaced by ");
-	assert_string_equal(REASON_LAPSED,
-			    "it did not execute, and is not sent after its `for` has passed");
-	assert_string_equal(ASK_OTHER_AMOUNT, "This request was not sent, because the lookup found "
-					      "its business key with another ");
-	assert_string_equal(INQUIRY_STDERR, " Its last error line: ");
-	assert_true(record_is_replaced(&(struct store_operation){.state = STATE_CANCELLED,
-								 .decided_by = STR("gate"),
-								 .reason = STR("replaced by op")}));
-}
-
-static void waits_and_doubts_keep_their_phrases(void **state)
-{
-	static const char *const stored[] = {
-		"lost; the probe is inconclusive: 500; the write's Retry-After ends at " TIME,
-		"lost; the probe is inconclusive: 500; the probe's Retry-After ends at " TIME,
-	};
-	struct arena mem;
-
-	(void)state;
-	arena_init(&mem, 4096);
-	for (int is_of_probe = 0; is_of_probe < 2; is_of_probe++) {
-		struct str reason = str_from(stored[is_of_probe]);
-		struct retry_after wait = retry_after_read(reason, TIME_MS - 1000);
-		struct str doubted = probe_doubt_write(STR("lost"), STR("500"), &mem);
-
-		assert_int_equal(wait.until_ms, TIME_MS);
-		assert_int_equal(wait.is_of_probe, is_of_probe);
-		assert_text(probe_doubt_read(reason), STR("500"));
-		assert_text(retry_after_write(doubted, wait, &mem), reason);
-	}
-	arena_fini(&mem);
+	assert_int_equal(REASON_UNCONFIRMED, 1);
+	assert_int_equal(REASON_REPLACED, 2);
+	assert_int_equal(REASON_LAPSED, 3);
+	assert_int_equal(REASON_OTHER_AMOUNT, 4);
 }
 
 static void notes_keep_their_phrases(void **state)
 {
 	(void)state;
+	assert_string_equal(INQUIRY_STDERR, " Its last error line: ");
 	assert_string_equal(ATTEMPT_HELD_NOTE, "held by the repeat rule: ");
 	assert_string_equal(ATTEMPT_NO_RESPONSE_NOTE, "rejected with response-not-retained");
 	assert_string_equal(NOTE_REFUSED, "rejected with ");
@@ -138,8 +105,7 @@ static void counters_keep_their_rows(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(reasons_keep_their_phrases),
-		cmocka_unit_test(waits_and_doubts_keep_their_phrases),
+		cmocka_unit_test(reasons_keep_their_codes),
 		cmocka_unit_test(notes_keep_their_phrases),
 		cmocka_unit_test(gateways_and_migrations_keep_their_phrases),
 		cmocka_unit_test(states_and_outcomes_keep_their_numbers),

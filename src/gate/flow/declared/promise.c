@@ -38,8 +38,7 @@ static int64_t earliest_ms(const struct request *request, int64_t now_ms)
 
 	if (write->state == STATE_RUNNING)
 		return now_ms;
-	return MAX(MAX(now_ms, next_settled_ms(&facts)),
-		   retry_after_read(write->reason, now_ms).until_ms);
+	return MAX(MAX(now_ms, next_settled_ms(&facts)), record_retry_after_ms(write, now_ms));
 }
 
 enum next_send promise_will_send(const struct request *request)

@@ -44,7 +44,7 @@ static bool compare_own(struct request *request, struct retry *retry, enum step 
 	if (claim->ended && write->state == STATE_CANCELLED)
 		retry->facts.conditions |= IF_WITHDRAWN;
 	if (record_is_replaced(write) ||
-	    (write->state == STATE_CANCELLED && str_equal(write->reason, STR(REASON_LAPSED))))
+	    (write->state == STATE_CANCELLED && write->reason_code == REASON_LAPSED))
 		retry->facts.conditions |= IF_REPLACED;
 	retry->write = write;
 	retry->facts.write = record_write_state(write, retry->stand);

@@ -22,7 +22,7 @@ static int64_t upstream_wait_ms(const struct request *request)
 {
 	int64_t now_ms = env_wall_ms(request->loop->env);
 
-	return retry_after_read(request->command.operation.reason, now_ms).until_ms - now_ms;
+	return record_retry_after_ms(&request->command.operation, now_ms) - now_ms;
 }
 
 static bool can_find_out(const struct request *request)
@@ -38,7 +38,7 @@ static enum step await_recovery(struct request *request, enum problem problem)
 	int64_t now_ms = env_wall_ms(request->loop->env);
 	int64_t left_ms = promise_time_left_ms(request, *write);
 
-	request->probe_doubt = probe_doubt_read(write->reason);
+	request->probe_doubt = write->probe_doubt;
 	/* After a crash, a write is due even if nothing can recover it. */
 	if (!request->probe_doubt.len && !promise_is_due(request) && step_wait_is_wished(request) &&
 	    can_find_out(request) && write->due_ms &&

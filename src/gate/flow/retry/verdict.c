@@ -139,7 +139,7 @@ static enum step report_failure(struct request *request, enum approval_stand sta
 		return refuse(request, OUTCOME_DENIED, PROBLEM_APPROVAL_DENIED, reason);
 	if (is_cancelled && stand == APPROVAL_LAPSED)
 		return refuse(request, OUTCOME_DENIED, PROBLEM_APPROVAL_EXPIRED, reason);
-	if (!is_cancelled && str_starts_with(write->reason, STR(ASK_OTHER_AMOUNT)))
+	if (!is_cancelled && write->reason_code == REASON_OTHER_AMOUNT)
 		return refuse(request, OUTCOME_CONFLICT, PROBLEM_REQUEST_DIFFERS, reason);
 	set_outcome(request);
 	return request_problem(

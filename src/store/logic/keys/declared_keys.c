@@ -146,10 +146,13 @@ int declared_keys_cancel(struct ledger *ledger, struct store_command *by,
 		.finish.has_lapsed_key = !is_claim && by->attempt.by != ACTOR_OPERATOR,
 		.operation = {.id = unsent->id,
 			      .epoch = unsent->epoch,
-			      .reason = is_claim ? STR(REASON_REPLACED
-						       "another request with the same business key "
-						       "before it was sent")
-						 : STR(REASON_LAPSED),
+			      .reason =
+				      is_claim
+					      ? STR("replaced by another request with the same "
+						    "business key before it was sent")
+					      : STR("it did not execute, and is not sent after its "
+						    "`for` has passed"),
+			      .reason_code = is_claim ? REASON_REPLACED : REASON_LAPSED,
 			      .decided_by = STR("gate")},
 	};
 	int r;
