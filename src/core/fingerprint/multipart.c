@@ -417,9 +417,14 @@ static void write_escaped(struct str text, char end, struct buf *out)
 	buf_append_byte(out, end);
 }
 
-static int write_as_pair(const struct reader *reader, const struct part *part, struct buf *fields,
-			 struct buf *files)
+struct forms {
+	struct buf *fields, *files;
+};
+
+static int write_as_pair(const struct reader *reader, const struct part *part, void *context)
 {
+	const struct forms *forms = context;
+	struct buf *fields = forms->fields, *files = forms->files;
 	const struct part_header *header = find_header(part, STR("content-disposition"));
 	struct parameters parameters = {0};
 	struct buf canonical;
@@ -442,8 +447,9 @@ static int write_as_pair(const struct reader *reader, const struct part *part, s
 	return r;
 }
 
-int multipart_as_forms(struct str body, const struct media_type *media_type, struct buf *fields,
-		       struct buf *files)
+/* Stops at the first part for which `take` does not return 0. */
+static int each_part(struct str body, const struct media_type *media_type,
+		     int (*take)(const struct reader *, const struct part *, void *), void *context)
 {
 	char room[2 + MULTIPART_BOUNDARY_MAX];
 	struct fingerprint_error unused;
@@ -457,9 +463,15 @@ int multipart_as_forms(struct str body, const struct media_type *media_type, str
 	while (r == 0 && !str_starts_with(reader.rest, STR("--"))) {
 		r = read_part(&reader, &part);
 		if (r == 0)
-			r = write_as_pair(&reader, &part, fields, files);
+			r = take(&reader, &part, context);
 	}
 	return r == 0 ? close_body(&reader) : r;
+}
+
+int multipart_as_forms(struct str body, const struct media_type *media_type, struct buf *fields,
+		       struct buf *files)
+{
+	return each_part(body, media_type, write_as_pair, &(struct forms){fields, files});
 }
 
 struct str multipart_content_id(struct str value)
@@ -500,25 +512,24 @@ static int describe_part(const struct reader *reader, const struct part *part,
 	return 0;
 }
 
+struct visitor {
+	void (*visit)(void *context, const struct multipart_part *part);
+	void *context;
+};
+
+static int visit_part(const struct reader *reader, const struct part *part, void *context)
+{
+	const struct visitor *visitor = context;
+	struct multipart_part described;
+	int r = describe_part(reader, part, &described);
+
+	if (r == 0)
+		visitor->visit(visitor->context, &described);
+	return r;
+}
+
 int multipart_visit(struct str body, const struct media_type *media_type,
 		    void (*visit)(void *context, const struct multipart_part *part), void *context)
 {
-	char room[2 + MULTIPART_BOUNDARY_MAX];
-	struct fingerprint_error unused;
-	struct reader reader = {.rest = body, .error = &unused};
-	struct multipart_part described;
-	struct part part;
-	int r = read_boundary(media_type, room, &reader.boundary, &unused);
-
-	reader.is_form = str_equal_nocase(media_type->subtype, STR("form-data"));
-	if (r == 0)
-		r = open_body(&reader);
-	while (r == 0 && !str_starts_with(reader.rest, STR("--"))) {
-		r = read_part(&reader, &part);
-		if (r == 0)
-			r = describe_part(&reader, &part, &described);
-		if (r == 0)
-			visit(context, &described);
-	}
-	return r == 0 ? close_body(&reader) : r;
+	return each_part(body, media_type, visit_part, &(struct visitor){visit, context});
 }
