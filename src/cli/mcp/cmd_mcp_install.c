@@ -62,7 +62,7 @@ static const struct command_option options[] = {
 struct installer {
 	struct rewrite rewrite;
 	const struct install_offer *offer; /* or NULL */
-	bool is_preview, is_quiet, are_files_named;
+	bool is_preview, is_quiet, are_files_named, has_node;
 	const char *real_path;			 /* of the current file */
 	unsigned under_run;			 /* among REWRITE_REMOTE */
 	struct buf listing;			 /* of the current file's servers */
@@ -107,7 +107,10 @@ static const char *keeps_remote(void *owner, const struct rewrite_entry *entry)
 		return "it is remote, and was not reached";
 	if (!installer->are_files_named && host_file_is_tracked(installer->real_path))
 		return HOST_FILE_TRACKED;
-	return has_node() ? NULL : "install Node.js " MCP_REMOTE_NODE " or later to convert it";
+	installer->has_node = installer->has_node || has_node();
+	if (!installer->has_node)
+		return "install Node.js " MCP_REMOTE_NODE " or later to convert it";
+	return NULL;
 }
 
 static void report_hosts(struct installer *installer, struct str name)
