@@ -126,13 +126,10 @@ static int ask_for_list(const struct command_call *call, const char *path, const
 	return r;
 }
 
-static bool has_queued(const struct json_value *operations, struct arena *mem)
+static bool has_queued(const struct json_value *operations)
 {
-	size_t count = operations && operations->type == JSON_ARRAY ? operations->array.count : 0;
-
-	for (size_t i = 0; i < count; i++) {
-		if (str_equal(op_member_text(operations->array.items[i], "state", mem),
-			      STR("queued")))
+	for (size_t i = 0; i < op_count(operations); i++) {
+		if (op_is(operations->array.items[i], "state", "queued"))
 			return true;
 	}
 	return false;
@@ -201,7 +198,7 @@ static void print_list(const struct command_call *call, struct admin_client *cli
 	buf_fini(&out);
 	if (call->options[LIST_NEEDS_OPERATOR])
 		tell_remedies(call, client);
-	else if (has_queued(operations, &client->mem))
+	else if (has_queued(operations))
 		command_message("run op show OP to see why an operation has not been sent");
 	tell_unblocked(operations, &client->mem);
 	tell_next(client);

@@ -7,7 +7,7 @@
 #include "cli/admin/admin_call.h"
 #include "cli/op/explain_summary.h"
 #include "cli/op/explanation.h"
-#include "cli/view/pending_view.h"
+#include "cli/view/op_view.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -449,8 +449,7 @@ static int print_report(struct inquiry *inquiry, const struct buf *report)
 		buf_append_str(&out, rejected);
 		for (size_t i = 0; i < op_count(operations); i++) {
 			buf_append_byte(&out, '\n');
-			explanation_view(operations->array.items[i], mem, &out);
-			pending_view(operations->array.items[i], gateway, &out);
+			op_view_show(operations->array.items[i], gateway, mem, &out);
 		}
 	}
 	admin_print_buf(&out);

@@ -286,8 +286,6 @@ static void view_write(const struct json_value *operation, struct arena *mem, st
 	op_append_fact(out, "Write", arena_printf(mem, "%.*s  %.*s", STR_ARG(name), STR_ARG(key)));
 	if (!op_count(op_member(operation, "remedies")) || op_member(operation, "stalled_by"))
 		op_append_fact(out, "State", op_state_text(operation, mem));
-	if (op_member(operation, "unblocked_by"))
-		op_append_fact(out, "", STR("It needs no action."));
 	op_append_fact(out, "Reference", json_member_str(operation, "reference"));
 	op_append_fact(out, "Refusals", op_refusals(operation, mem));
 	op_append_fact(out, "Reason", json_member_str(operation, "reason"));

@@ -1,10 +1,8 @@
-/* Merging and presenting an operation's history (explanation.h). */
+/* Merging an operation's history (explanation.h). */
 #include "cli/op/explanation.h"
 
 #include "audit/search/audit_read.h"
-#include "base/terminal.h"
-#include "cli/view/op_screen.h"
-#include "core/token.h"
+#include "cli/view/op_view.h"
 #include "gate/view/handling.h"
 #include "store/history.h"
 
@@ -232,69 +230,4 @@ void explanation_write(const struct json_value *stored, const struct json_value 
 	for (size_t i = 0; i < HANDLINGS; i++)
 		put_number(&merge, handlings[i], merge.counts[i]);
 	json_close_object(json);
-}
-
-static void append_word(struct buf *out, const char *label, struct str text)
-{
-	if (!text.len)
-		return;
-	buf_append_str(out, str_from(label));
-	terminal_append(out, text);
-}
-
-/* Prints how many attempts have `name` as their handling, if any do. */
-static void view_count(const struct json_value *attempts, const char *name, struct arena *mem,
-		       struct buf *out)
-{
-	size_t count = 0;
-
-	for (size_t i = 0; i < op_count(attempts); i++)
-		count += str_equal_nocase(op_handling_text(attempts->array.items[i]),
-					  str_from(name));
-	if (count)
-		op_append_fact(out, name, arena_printf(mem, "%zu", count));
-}
-
-static void view_attempt(const struct json_value *explained, const struct json_value *attempt,
-			 struct arena *mem, struct buf *out)
-{
-	struct str handling = op_handling_text(attempt);
-
-	append_word(out, "  ", audit_member(attempt, "at"));
-	append_word(out, "  ", arena_printf(mem, "%-12.*s", STR_ARG(handling)));
-	append_word(out, " ", op_view_attempt(explained, attempt, mem));
-	append_word(out, "  credential ", audit_member(attempt, "credential"));
-	if (!str_starts_with(audit_member(attempt, "token"), STR(KEYLESS_KEY_PREFIX)))
-		append_word(out, "  key ", audit_member(attempt, "token"));
-	append_word(out, "  upstream status ", op_member_text(attempt, "upstream_status", mem));
-	buf_append_byte(out, '\n');
-}
-
-void explanation_view(const struct json_value *explained, struct arena *mem, struct buf *out)
-{
-	const struct json_value *attempts = op_member(explained, "attempts");
-	long long unlisted = op_member_number(explained, "unlisted");
-
-	op_view_facts(explained, mem, out);
-	op_append_fact(out, "Tool", op_tool_name(explained, mem));
-	if (op_member(explained, "purged")->type == JSON_TRUE)
-		op_append_fact(out, "Source",
-			       STR("the audit log; the store has purged this operation"));
-	op_view_approval(op_member(explained, "approval"), mem, out);
-	op_append_fact(out, "Requests", op_member_text(explained, "requests", mem));
-	op_append_fact(out, "Forwarded", op_member_text(explained, "forwarded", mem));
-	if (op_member_number(explained, "not_executed"))
-		op_append_fact(out, "Not executed", op_member_text(explained, "not_executed", mem));
-	op_append_fact(out, "Replayed", op_member_text(explained, "replayed", mem));
-	view_count(attempts, "Held", mem, out);
-	view_count(attempts, "Pending", mem, out);
-	view_count(attempts, "Rejected", mem, out);
-	buf_append_str(out, STR("\nTimeline\n"));
-	for (size_t i = 0; i < op_count(attempts); i++)
-		view_attempt(explained, attempts->array.items[i], mem, out);
-	if (unlisted)
-		buf_printf(out,
-			   "  (%lld more are not counted: old probes, or attempts whose audit "
-			   "entries could not be read)\n",
-			   unlisted);
 }

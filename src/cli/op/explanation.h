@@ -20,7 +20,4 @@ void explanation_write(const struct json_value *stored, const struct json_value 
 /* Whether the entries reach the stored operation's last client request, approval and state. */
 bool explanation_is_logged(const struct json_value *stored, const struct json_value *entries);
 
-/* What explanation_write() wrote, as text. */
-void explanation_view(const struct json_value *explained, struct arena *mem, struct buf *out);
-
 #endif

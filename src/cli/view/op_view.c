@@ -5,14 +5,15 @@
 #include "cli/view/op_view.h"
 
 #include "attach/record.h"
-#include "base/line_wrap.h"
 #include "base/terminal.h"
 #include "cli/view/op_labels.h"
+#include "cli/view/op_screen.h"
 #include "cli/view/pending_view.h"
 #include "cli/view/preview_view.h"
 #include "core/command/money.h"
 #include "core/operation.h"
 #include "core/rules/tool_call.h"
+#include "core/token.h"
 #include "gate/caller/account.h"
 #include "gate/query.h"
 #include "store/history.h"
@@ -266,7 +267,7 @@ size_t op_list_table(const struct json_value *list, const struct table_column *l
 		     size_t column_count, op_add_row *add_row_of, struct arena *mem,
 		     struct buf *out)
 {
-	size_t count = list && list->type == JSON_ARRAY ? list->array.count : 0;
+	size_t count = op_count(list);
 	struct table table;
 
 	if (count == 0 || !table_begin(&table, list_columns, column_count, count, mem))
@@ -518,7 +519,7 @@ void op_view_approval(const struct json_value *approval, struct arena *mem, stru
 	}
 }
 
-void op_view_facts(const struct json_value *operation, struct arena *mem, struct buf *out)
+static void append_facts(const struct json_value *operation, struct arena *mem, struct buf *out)
 {
 	static const struct {
 		const char *title, *name;
@@ -565,6 +566,10 @@ void op_view_facts(const struct json_value *operation, struct arena *mem, struct
 			text = STR("anonymous (" ACCOUNT_ANONYMOUS ")");
 		op_append_fact(out, facts[i].title, text);
 	}
+	op_append_fact(out, "Tool", op_tool_name(operation, mem));
+	if (op_is_true(operation, "purged"))
+		op_append_fact(out, "Source",
+			       STR("the audit log; the store has purged this operation"));
 	op_view_summary(op_member(operation, "summary"), mem, out);
 	append_http_writes(op_member(operation, "http_writes"), mem, out);
 	append_names("Retried by", op_member(operation, "retried_by"), mem, out);
@@ -573,12 +578,38 @@ void op_view_facts(const struct json_value *operation, struct arena *mem, struct
 	append_response(op_member(operation, "response"), mem, out);
 }
 
+/* Only op explain has the counts, because the store keeps too few attempts for them. */
+static bool has_counts(const struct json_value *operation)
+{
+	return op_member(operation, "requests") != NULL;
+}
+
+static void append_counts(const struct json_value *operation, struct arena *mem, struct buf *out)
+{
+	static const char *const blocked[] = {"Held", "Pending", "Rejected"};
+	const struct json_value *attempts = op_member(operation, "attempts");
+
+	op_append_fact(out, "Requests", op_member_text(operation, "requests", mem));
+	op_append_fact(out, "Forwarded", op_member_text(operation, "forwarded", mem));
+	if (op_member_number(operation, "not_executed"))
+		op_append_fact(out, "Not executed", op_member_text(operation, "not_executed", mem));
+	op_append_fact(out, "Replayed", op_member_text(operation, "replayed", mem));
+	for (size_t n = 0; n < sizeof(blocked) / sizeof(blocked[0]); n++) {
+		size_t count = 0;
+
+		for (size_t i = 0; i < op_count(attempts); i++)
+			count += str_equal_nocase(op_handling_text(attempts->array.items[i]),
+						  str_from(blocked[n]));
+		if (count)
+			op_append_fact(out, blocked[n], arena_printf(mem, "%zu", count));
+	}
+}
+
 /* -- its time line ----------------------------------------------------------------- */
 
 /* A moment of the time line. RFC 3339 times in UTC order by their bytes. */
 struct moment {
-	struct str at;
-	struct str what;
+	struct str at, handling, what;
 	size_t position; /* as the gate listed them: decides between equal times */
 };
 
@@ -590,12 +621,6 @@ static int compare_moments(const void *left, const void *right)
 	if (order != 0)
 		return order;
 	return a->position < b->position ? -1 : a->position > b->position;
-}
-
-/* " word text" when there is a text. */
-static struct str with_word(const char *word, struct str text, struct arena *mem)
-{
-	return text.len ? arena_printf(mem, "  %s %.*s", word, STR_ARG(text)) : STR("");
 }
 
 /* Whose doing it was: what the gate or an operator did is no attempt of a caller's. */
@@ -638,129 +663,78 @@ struct str op_note_text(const struct json_value *attempt, struct arena *mem)
 		       : STR("");
 }
 
-struct str op_view_attempt(const struct json_value *operation, const struct json_value *attempt,
-			   struct arena *mem)
+static struct str attempt_text(const struct json_value *operation, const struct json_value *attempt,
+			       struct arena *mem)
 {
+	static const char *const details[][2] = {{"by", "agent"},
+						 {"task", "task"},
+						 {"step", "step"},
+						 {"request", "request_id"},
+						 {"run", "run"},
+						 {"trace", "trace_id"},
+						 {"credential", "credential"},
+						 {"key", "token"},
+						 {"upstream status", "upstream_status"}};
 	const struct json_value *delivered = op_member(attempt, "delivered");
-	bool is_unknown = str_equal(op_member_text(attempt, "outcome", mem), STR("unknown"));
-	const char *got = is_unknown ? "  (client got an error)" : "  (response delivered)";
-	const char *delivery = !delivered		       ? ""
-			       : delivered->type == JSON_TRUE  ? got
-			       : delivered->type == JSON_FALSE ? "  (response not delivered)"
-							       : "";
+	const char *delivery = "";
+	struct str text = arena_join(mem, actor_text(attempt, mem), ": ",
+				     op_deed_text(operation, attempt, mem));
 
-	return arena_printf(
-		mem, "%.*s: %.*s%.*s%.*s%.*s%.*s%.*s%.*s%s%.*s", STR_ARG(actor_text(attempt, mem)),
-		STR_ARG(op_deed_text(operation, attempt, mem)),
-		STR_ARG(with_word("by", op_member_text(attempt, "agent", mem), mem)),
-		STR_ARG(with_word("task", op_member_text(attempt, "task", mem), mem)),
-		STR_ARG(with_word("step", op_member_text(attempt, "step", mem), mem)),
-		STR_ARG(with_word("request", op_member_text(attempt, "request_id", mem), mem)),
-		STR_ARG(with_word("run", op_member_text(attempt, "run", mem), mem)),
-		STR_ARG(with_word("trace", op_member_text(attempt, "trace_id", mem), mem)),
-		delivery, STR_ARG(op_note_text(attempt, mem)));
-}
+	for (size_t i = 0; i < sizeof(details) / sizeof(details[0]); i++) {
+		struct str value = op_member_text(attempt, details[i][1], mem);
 
-static size_t add_moment(struct moment *moments, size_t count, struct str at, struct str what)
-{
-	if (!at.len)
-		return count;
-	moments[count] = (struct moment){.at = at, .what = what, .position = count};
-	return count + 1;
+		if (value.len && !str_starts_with(value, STR(KEYLESS_KEY_PREFIX)))
+			text = arena_printf(mem, "%.*s  %s %.*s", STR_ARG(text), details[i][0],
+					    STR_ARG(value));
+	}
+	if (is_true(delivered))
+		delivery = op_is(attempt, "outcome", "unknown") ? "  (client got an error)"
+								: "  (response delivered)";
+	else if (delivered && delivered->type == JSON_FALSE)
+		delivery = "  (response not delivered)";
+	return arena_printf(mem, "%.*s%s%.*s", STR_ARG(text), delivery,
+			    STR_ARG(op_note_text(attempt, mem)));
 }
 
 static void append_time_line(const struct json_value *operation, struct arena *mem, struct buf *out)
 {
 	const struct json_value *attempts = op_member(operation, "attempts");
-	size_t listed = attempts && attempts->type == JSON_ARRAY ? attempts->array.count : 0;
+	size_t listed = op_count(attempts);
 	struct moment *moments = arena_alloc(mem, (listed + 2) * sizeof(*moments));
-	struct str state = state_text(operation, mem);
-	size_t count = 0;
+	long long unlisted = has_counts(operation) ? op_member_number(operation, "unlisted")
+						   : op_member_number(operation, "attempt_count") -
+							     (long long)listed;
 
 	if (!moments)
 		return;
-	count = add_moment(moments, count, op_member_text(operation, "created", mem),
-			   STR("claimed"));
-	for (size_t i = 0; i < listed; i++) {
-		const struct json_value *attempt = attempts->array.items[i];
-		struct str text = op_view_attempt(operation, attempt, mem);
+	moments[0] =
+		(struct moment){json_member_str(operation, "created"), STR(""), STR("claimed")};
+	for (size_t i = 1; i <= listed; i++) {
+		const struct json_value *attempt = attempts->array.items[i - 1];
 
-		if (line_columns(stdout)) /* a pipe gets the credential from op explain */
-			text = arena_printf(
-				mem, "%.*s%.*s", STR_ARG(text),
-				STR_ARG(with_word("credential",
-						  json_member_str(attempt, "credential"), mem)));
-		count = add_moment(moments, count, op_member_text(attempt, "at", mem), text);
+		moments[i] =
+			(struct moment){json_member_str(attempt, "at"), op_handling_text(attempt),
+					attempt_text(operation, attempt, mem), i};
 	}
-	count = add_moment(moments, count, op_member_text(operation, "updated", mem),
-			   arena_printf(mem, "last change; now %.*s", STR_ARG(state)));
-	qsort(moments, count, sizeof(*moments), compare_moments);
+	moments[listed + 1] = (struct moment){
+		json_member_str(operation, "updated"), STR(""),
+		arena_printf(mem, "last change; now %.*s", STR_ARG(state_text(operation, mem))),
+		listed + 1};
+	qsort(moments, listed + 2, sizeof(*moments), compare_moments);
 	buf_append_str(out, STR("\nTimeline\n"));
-	for (size_t i = 0; i < count; i++) {
-		buf_append_str(out, STR("  "));
-		terminal_append(out, moments[i].at);
-		buf_append_str(out, STR("  "));
-		terminal_append(out, moments[i].what);
+	for (const struct moment *row = moments; row < moments + listed + 2; row++) {
+		if (!row->at.len)
+			continue;
+		terminal_append(out, arena_printf(mem, "  %.*s  ", STR_ARG(row->at)));
+		if (has_counts(operation))
+			terminal_append(out, arena_printf(mem, "%-12.*s ", STR_ARG(row->handling)));
+		terminal_append(out, row->what);
 		buf_append_byte(out, '\n');
 	}
-}
-
-static void append_left_out(const struct json_value *operation, struct buf *out)
-{
-	const struct json_value *attempts = op_member(operation, "attempts");
-	const struct json_value *counted = op_member(operation, "attempt_count");
-	int64_t listed =
-		attempts && attempts->type == JSON_ARRAY ? (int64_t)attempts->array.count : 0;
-	int64_t count;
-
-	if (counted && counted->type == JSON_NUMBER &&
-	    json_number_to_i64(&counted->number, &count) && count > listed)
-		buf_printf(out, "  (%lld of %lld attempts are not listed)\n",
-			   (long long)(count - listed), (long long)count);
-}
-
-static const char *unblocked_text(struct str unblocked_by)
-{
-	if (str_equal(unblocked_by, STR("idempotent")))
-		return "this write is idempotent, so an identical request runs";
-	if (str_equal(unblocked_by, STR("repeated")))
-		return "an operator allowed a repeat, and it is now an operation of its own";
-	if (str_equal(unblocked_by, STR("later_success")))
-		return "an equal write succeeded after it, as unique.hold allows";
-	if (str_equal(unblocked_by, STR("tool_error")))
-		return "the tool returned an error, and a retry is sent after unique.hold";
-	return "the repeat window has passed, so an identical request runs";
-}
-
-static void append_unknown_advice(const struct json_value *operation, struct arena *mem,
-				  struct buf *out)
-{
-	struct str unblocked_by = op_member_text(operation, "unblocked_by", mem);
-	struct str until = op_member_text(operation, "blocks_until", mem);
-
-	if (!str_equal(op_member_text(operation, "state", mem), STR("unknown")))
-		return;
-	if (str_ends_with(op_member_text(operation, "reason", mem), STR(" in time")))
-		buf_printf(out, "\nIf such writes need longer, raise the upstream's `timeout`.\n");
-	if (unblocked_by.len) {
-		buf_printf(out,
-			   "\nNo action is needed: %s.\n"
-			   "If you learn the outcome, op resolve still records it.\n",
-			   unblocked_text(unblocked_by));
-		return;
-	}
-	if (op_member(operation, "finish_by")) /* it needs no operator yet */
-		return;
-	if (until.len) {
-		buf_append_str(out, STR("\nIdentical requests are held until "));
-		terminal_append(out, until);
-		buf_append_str(out, STR(", and run after that."));
-	}
-	buf_printf(
-		out,
-		"\nCheck at the upstream whether this request took effect, at the times above.\n"
-		"Then run op resolve with --happened or --did-not, and your evidence in --why.\n"
-		"With --happened, --response FILE gives a retry or a restarted task its result.\n");
+	if (unlisted > 0)
+		buf_printf(out, "  (%lld of %lld attempts are not listed%s)\n", unlisted,
+			   unlisted + (long long)listed,
+			   has_counts(operation) ? " or counted" : "");
 }
 
 static void append_reference_warning(const struct json_value *operation, struct str options,
@@ -784,14 +758,17 @@ static void append_reference_warning(const struct json_value *operation, struct 
 void op_view_show(const struct json_value *operation, struct str options, struct arena *mem,
 		  struct buf *out)
 {
-	op_view_facts(operation, mem, out);
-	if (op_member_number(op_member(operation, "approval"), "needed"))
+	append_facts(operation, mem, out);
+	if (has_counts(operation) || op_member_number(op_member(operation, "approval"), "needed"))
 		op_view_approval(op_member(operation, "approval"), mem, out);
+	if (has_counts(operation))
+		append_counts(operation, mem, out);
 	preview_view_request(operation, mem, out);
 	append_time_line(operation, mem, out);
-	append_left_out(operation, out);
 	preview_view_held(operation, options, mem, out);
-	append_unknown_advice(operation, mem, out);
+	if (op_is(operation, "state", "unknown") &&
+	    str_ends_with(op_member_text(operation, "reason", mem), STR(" in time")))
+		buf_printf(out, "\nIf such writes need longer, raise the upstream's `timeout`.\n");
 	pending_view(operation, options, out);
 	append_reference_warning(operation, options, mem, out);
 }

@@ -39,14 +39,9 @@ struct str op_route_name(const struct json_value *operation, struct arena *mem);
 void op_view_searched(const struct json_value *searched, struct buf *out);
 void op_view_oldest(const struct json_value *searched, struct buf *out); /* only its first line */
 
-/* One operation: its facts, then its time line, oldest first. Commands end in `options`. */
+/* The page of op show and op explain: facts, timeline, next step. Commands end in `options`. */
 void op_view_show(const struct json_value *operation, struct str options, struct arena *mem,
 		  struct buf *out);
-
-/* The two halves of that page: the facts, and the line of one attempt. */
-void op_view_facts(const struct json_value *operation, struct arena *mem, struct buf *out);
-struct str op_view_attempt(const struct json_value *operation, const struct json_value *attempt,
-			   struct arena *mem);
 
 /* The lines of an operation's `approval`, which may be NULL. */
 void op_view_approval(const struct json_value *approval, struct arena *mem, struct buf *out);

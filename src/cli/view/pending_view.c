@@ -91,11 +91,30 @@ static void append_standing(const struct json_value *operation, struct buf *out)
 		append_sending(operation, out);
 }
 
+static const char *unblocked_text(struct str unblocked_by)
+{
+	if (str_equal(unblocked_by, STR("idempotent")))
+		return "this write is idempotent, so an identical request runs";
+	if (str_equal(unblocked_by, STR("repeated")))
+		return "an operator allowed a repeat, and it is now an operation of its own";
+	if (str_equal(unblocked_by, STR("later_success")))
+		return "an equal write succeeded after it, as unique.hold allows";
+	if (str_equal(unblocked_by, STR("tool_error")))
+		return "the tool returned an error, and a retry is sent after unique.hold";
+	return "the repeat window has passed, so an identical request runs";
+}
+
 void pending_view_next(const struct json_value *operation, struct str options, struct buf *out)
 {
 	const struct json_value *remedies = op_member(operation, "remedies");
 	struct str id = json_member_str(operation, "id");
+	struct str unblocked_by = json_member_str(operation, "unblocked_by");
 
+	if (unblocked_by.len)
+		buf_printf(out,
+			   "No action is needed: %s.\n"
+			   "If you learn the outcome, op resolve still records it.\n",
+			   unblocked_text(unblocked_by));
 	if (!op_count(remedies))
 		return;
 	append_standing(operation, out);
@@ -108,11 +127,30 @@ void pending_view_next(const struct json_value *operation, struct str options, s
 					"itself.\n"));
 }
 
+static void append_unknown_advice(const struct json_value *operation, struct buf *out)
+{
+	struct str until = json_member_str(operation, "blocks_until");
+
+	if (until.len) {
+		buf_append_str(out, STR("Identical requests are held until "));
+		terminal_append(out, until);
+		buf_append_str(out, STR(", and run after that.\n"));
+	}
+	buf_printf(
+		out,
+		"Check at the upstream whether this request took effect.\n"
+		"With --happened, --response FILE gives a retry or a restarted task its result.\n");
+}
+
 void pending_view(const struct json_value *operation, struct str options, struct buf *out)
 {
-	if (op_count(op_member(operation, "remedies")))
-		buf_append_byte(out, '\n');
+	if (!op_count(op_member(operation, "remedies")) &&
+	    !json_member_str(operation, "unblocked_by").len)
+		return;
+	buf_append_byte(out, '\n');
 	pending_view_next(operation, options, out);
+	if (op_is(operation, "state", "unknown") && op_is_true(operation, "needs_operator"))
+		append_unknown_advice(operation, out);
 }
 
 void pending_view_list(const struct json_value *operations, struct str options, struct buf *out)
@@ -123,7 +161,9 @@ void pending_view_list(const struct json_value *operations, struct str options, 
 		const struct json_value *operation = operations->array.items[i];
 
 		if (op_member(operation, "stalled_by") ||
-		    (op_member(operation, "remedies") && !unknown++))
-			pending_view(operation, options, out);
+		    (op_member(operation, "remedies") && !unknown++)) {
+			buf_append_byte(out, '\n');
+			pending_view_next(operation, options, out);
+		}
 	}
 }

@@ -273,14 +273,6 @@ static void write_state(struct json_writer *json, const struct store_operation *
 	json_integer(json, operation->attempts);
 }
 
-/* An operation without rules does not record its version. */
-static bool is_of_version_2(const struct telling *telling)
-{
-	return telling->operation->is_version_2 ||
-	       (telling->settings->protects_keyed && !telling->operation->action.len) ||
-	       (telling->action && !record_is_running_job(telling->operation));
-}
-
 static void write_lock(struct json_writer *json, const struct store_rule_view *view)
 {
 	static const struct operation_id nobody;
@@ -450,7 +442,7 @@ static void tell(struct json_writer *json, const struct telling *telling)
 	write_state(json, operation, telling->is_for_caller);
 	pending_members_json(json, operation, &next);
 	if (!telling->is_for_caller)
-		operator_members_json(json, operation, &next, is_of_version_2(telling));
+		operator_members_json(json, operation, &next);
 	if (!telling->is_for_caller)
 		write_task(json, telling);
 	if (!telling->is_for_caller && operation->has_declared_key)

@@ -127,11 +127,11 @@ static void write_step(struct json_writer *json, const struct store_operation *o
 }
 
 void operator_members_json(struct json_writer *json, const struct store_operation *operation,
-			   const struct next_action *next, bool has_remedies)
+			   const struct next_action *next)
 {
 	if (next->step || operation_is_open(operation->state))
 		write_step(json, operation, next);
-	if (!has_remedies || !next->remedies)
+	if (!next->remedies)
 		return;
 	json_name(json, "remedies");
 	json_open_array(json);

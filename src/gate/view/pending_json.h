@@ -12,9 +12,9 @@ void pending_members_json(struct json_writer *json, const struct store_operation
 /* For its client: retry. */
 void retry_member_json(struct json_writer *json, const struct next_action *next);
 
-/* For an operator: next_action, and with `has_remedies` also remedies and stalled_by. */
+/* For an operator: next_action, remedies and stalled_by. */
 void operator_members_json(struct json_writer *json, const struct store_operation *operation,
-			   const struct next_action *next, bool has_remedies);
+			   const struct next_action *next);
 
 /* The text of stalled_by. It may be the operation's `reason`. */
 struct str stall_text(const struct store_operation *operation, const struct next_action *next);
