@@ -5,6 +5,7 @@ import threading
 import pytest
 
 from harness.gate import command, config
+from harness.postgres import ON_POSTGRES, databases, sql
 from harness.versions import first_replay
 from harness.waiting import eventually
 from audit.test_audit import SOON, close, events, shown, verify, vkey
@@ -30,6 +31,15 @@ def erase(gate, epoch, *options):
 
 def is_there(gate, name):
     return (gate.data / 'keys' / name).exists()
+
+
+def count_signing_keys(gate) -> int:
+    """A PostgreSQL gateway keeps them in the database, and none in its directory."""
+    files = len([p for p in (gate.data / 'keys').glob('audit.*') if p.name.endswith('.key')])
+    if not ON_POSTGRES:
+        return files
+    assert files == 0
+    return int(sql(databases[gate.data], "SELECT count(*) FROM counterfoil.audit_epoch WHERE seed <> ''"))
 
 
 def wait_erased(gate, name):
@@ -101,8 +111,7 @@ def test_killed_while_an_epoch_ends(start_gate, upstream):
         crowd.join()
         gate.restart()
         eventually(lambda: verify(gate)[0] in ('ok', 'ok-unsealed'), what='a log that verifies')
-        seeds = [p.name for p in (gate.data / 'keys').glob('audit.*') if p.name.endswith('.key')]
-        assert 1 <= len(seeds) <= 2
+        assert 1 <= count_signing_keys(gate) <= (1 if ON_POSTGRES else 2)  # there, one commit replaces it
     rotate(gate)
     gate.kill9()
     gate.restart()
