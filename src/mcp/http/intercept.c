@@ -319,13 +319,6 @@ static bool check_rules(struct arrival *it, bool is_supported)
 	return false;
 }
 
-/* An idempotency key protects an unsupported call. */
-static bool is_http_write(const struct arrival *it, bool is_supported)
-{
-	return !it->has_rules && !it->declared && !mcp_only_records(it->call.session) &&
-	       it->call.has_header_key && !is_supported;
-}
-
 static bool route_message(struct arrival *it)
 {
 	struct mcp_call *call = &it->call;
@@ -348,8 +341,6 @@ static bool route_message(struct arrival *it)
 	if (it->has_rules && !check_rules(it, is_supported))
 		return true;
 	writes = is_write(call);
-	if (writes && is_http_write(it, is_supported))
-		return false;
 	if ((writes || !is_supported || shows_client || refers_to_call(&call->message) ||
 	     mcp_record_is_due(call)) &&
 	    !add_envelope(it))

@@ -143,11 +143,7 @@ static void write_ending(struct buf *out, struct mcp_call *call,
 	const struct store_operation *operation = &call->request->command.operation;
 	struct editor *editor = &call->editor;
 
-	if (!result->body.len && !result->status)
-		buf_printf(out, result->state == STATE_COMPLETED
-					? " It succeeded, but its response is not stored."
-					: " No response is stored for it.");
-	else if (is_finding(call, result))
+	if (is_finding(call, result))
 		mcp_write_detail(out, "Found", mcp_quote(editor, result->body));
 	mcp_write_detail(out, "Reason", operation->reason);
 	mcp_write_detail(out, "Reference", operation->reference);
