@@ -24,6 +24,9 @@ enum project_fit {
 /* `is_gateways`: they are those that the gateway was started with. */
 enum project_fit settings_fit(const struct settings *settings, bool is_gateways, struct str stored);
 
+/* Whether a command without a file stored that upstream. */
+bool settings_stored_without_file(struct str stored);
+
 /* The host at the end of a stored upstream; or empty. */
 struct str settings_stored_host(struct str stored);
 

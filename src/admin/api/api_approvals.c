@@ -9,6 +9,7 @@
  */
 #include "admin/api/api.h"
 
+#include "config/project.h"
 #include "core/rules/approval.h"
 #include "gate/adoption.h"
 #include "gate/approval/question.h"
@@ -326,6 +327,13 @@ static void judge(struct api_call *call, const struct store_command *seen)
 		answering->consent.policy = seen->approval.policy;
 	if (shows_what_asked(call, &seen->approval)) {
 		api_problem(call, PROBLEM_APPROVAL_OWN, NULL);
+		return;
+	}
+	if (settings_stored_without_file(seen->operation.upstream) &&
+	    !settings_upstream(settings, seen->operation.upstream)) {
+		api_problem(call, PROBLEM_APPROVAL_OVER,
+			    "The call cannot be sent, because its MCP server ran without a file. "
+			    "Deny it, and have the agent call again.");
 		return;
 	}
 	judged = question_judge(settings, call->admin->gate->callers, &seen->operation,

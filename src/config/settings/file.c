@@ -25,6 +25,7 @@
 #include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -345,6 +346,14 @@ static int identify(const struct source *source, const struct buf *used, struct 
 	if (given && given->used_variables)
 		buf_append_str(given->used_variables, buf_str(used));
 	return used->is_spoiled ? fail(FAIL_MEMORY) : 0;
+}
+
+bool settings_stored_without_file(struct str stored)
+{
+	char suffix[sizeof("@") + 2 * sizeof(uint64_t)];
+
+	snprintf(suffix, sizeof(suffix), "@%" PRIx64, (uint64_t)digest_of(STR("")));
+	return str_ends_with(stored, str_from(suffix));
 }
 
 bool settings_file_has_changed(const struct settings *settings, const char *file)
