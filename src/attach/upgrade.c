@@ -12,6 +12,7 @@
 #include "base/shell_word.h"
 #include "store/directory.h"
 
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
@@ -23,6 +24,7 @@ enum {
 	REFUSE_MS = 3000, /* the same, when the command would otherwise fail */
 	LOOK_AGAIN_US = 80000,
 	REASON_SIZE = 768,
+	PROTOCOL_OF_0_4_0 = 2,
 };
 
 /* Also a refusal tells the gateway's protocol and release. False: there is no reply. */
@@ -171,8 +173,28 @@ bool upgrade_try_attach(struct upgrade *upgrade)
 	return take_turn(upgrade) && !makes_way(upgrade, SETTLE_MS);
 }
 
-bool upgrade_ask_to_stop(const struct upgrade *upgrade, struct attach_reply *out)
+/* False: its process is not visible from here. Older gVisor names the caller as the peer. */
+static bool terminate(const struct upgrade *upgrade)
 {
-	return !ask(upgrade, ATTACH_RETIRE, out) || out->status == ATTACH_OK ||
-	       (out->protocol && attach_is_background(upgrade->directory));
+	const struct sockaddr_un address =
+		attach_socket_address(upgrade->directory, ATTACH_SOCKET_FILE);
+	struct attach_reply unused;
+	int fd = attach_call(&address, &(struct attach_hello){0}, NULL, &unused);
+	pid_t pid = attach_peer(fd).pid;
+
+	if (fd >= 0)
+		close(fd);
+	return pid > 0 && pid != getpid() && kill(pid, SIGTERM) == 0;
+}
+
+bool upgrade_ask_to_stop(struct upgrade *upgrade, struct attach_reply *out)
+{
+	if (upgrade->has_retired || !ask(upgrade, ATTACH_RETIRE, out) || out->status == ATTACH_OK)
+		return true;
+	if (!out->protocol || !attach_is_background(upgrade->directory))
+		return false;
+	/* It knows no is_stop, so a pending approval would keep it. It drains on SIGTERM. */
+	if (out->protocol == PROTOCOL_OF_0_4_0)
+		upgrade->has_retired = terminate(upgrade);
+	return true;
 }

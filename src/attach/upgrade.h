@@ -21,6 +21,6 @@ struct upgrade {
 bool upgrade_try_attach(struct upgrade *upgrade);
 
 /* Asks the gateway to stop if it is idle; `out` may say why not. False: it never will. */
-bool upgrade_ask_to_stop(const struct upgrade *upgrade, struct attach_reply *out);
+bool upgrade_ask_to_stop(struct upgrade *upgrade, struct attach_reply *out);
 
 #endif

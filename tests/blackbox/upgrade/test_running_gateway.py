@@ -3,6 +3,7 @@ import json
 import os
 import shutil
 import subprocess
+import sys
 
 import pytest
 
@@ -16,6 +17,28 @@ KEYED = ('-H', 'Idempotency-Key: one', *WRITE)
 NOTICE = 'from an older release and in use'
 BY_N = {'unique': {'by': ['n']}}
 NO_WAIT = {'io.counterfoil/wait': 0}
+# Replies as a background gateway of 0.4.0 does while an approval is pending, and counts its SIGTERMs.
+BUSY_0_4_0 = '''
+import fcntl, pathlib, signal, socket, struct, sys
+signals = []
+signal.signal(signal.SIGTERM, lambda *_: signals.append(1))
+lock = open('lock', 'w')
+fcntl.flock(lock, fcntl.LOCK_EX)
+pathlib.Path('gate.json').write_text('{"listen": ""}')
+listener = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
+listener.bind('gate.sock')
+listener.listen()
+listener.settimeout(0.3)
+print(flush=True)
+while True:
+    try:
+        with listener.accept()[0] as connection:
+            connection.recv(1)
+            connection.send(struct.pack('i1024si64s?', 1, b'', 2, b'0.4.0', False))
+    except TimeoutError:
+        if signals:
+            sys.exit(len(signals))
+'''
 
 
 @pytest.fixture(scope='session')
@@ -149,6 +172,14 @@ def test_run_restarts_its_gateway_after_its_file_has_gone(shell, api, next_relea
         os.link(next_release, shell.binary)
     shell.stop_gateway()
     assert run.curl(*KEYED, api.url + '/x') == first and api.effects('/x') == 1
+
+
+def test_stop_signals_a_busy_gateway_of_0_4_0_once(shell) -> None:
+    shell.data.mkdir(0o700, parents=True)
+    old = subprocess.Popen([sys.executable, '-IS', '-c', BUSY_0_4_0], cwd=shell.data, stdout=subprocess.PIPE)
+    shell.processes.append(old)
+    assert old.stdout.readline()
+    assert shell.run('stop', '--data', shell.data).returncode == 0 and old.wait() == 1
 
 
 @pytest.mark.long  # it builds the release
