@@ -3,7 +3,7 @@ import pytest
 
 from gateways import WAIT, Cluster, paused
 from harness.rules import told
-from harness.upstream import Hold, held
+from harness.upstream import Hold, drop, held
 from harness.waiting import eventually
 
 NO_WAIT = {'Prefer': 'wait=0'}
@@ -90,3 +90,16 @@ def test_database_outage(own_server, upstream, in_flight, tmp_path, request, how
     own_server.tool(how)
     a.terminate()
     assert a.wait_exit() == 0
+
+
+def test_failing_statements_stop_new_writes_until_they_work(cluster, upstream) -> None:
+    """The gateway also counts its unknown writes every second, with the column that is renamed here."""
+    gateway = cluster.start()
+    upstream.plan('/lost', drop())
+    assert gateway.post('/lost', 'lost').state == 'unknown'
+    cluster.sql('ALTER TABLE counterfoil.operation RENAME origin_flags TO renamed')
+    gateway.wait_log('store_statement_failed')
+    assert gateway.post('/new', 'new').status == 503 and upstream.seen('/new') == []
+    cluster.sql('ALTER TABLE counterfoil.operation RENAME renamed TO origin_flags')
+    eventually(lambda: gateway.post('/new', 'new').outcome == 'created')
+    assert gateway.post('/lost', 'lost').state == 'unknown' and upstream.effects() == 2

@@ -124,6 +124,16 @@ def test_a_burst_becomes_one_summary(start, chat, upstream):
     gate.wait_gauge('notices_waiting', 0)
 
 
+def test_many_approval_requests_become_one_summary(start, chat) -> None:
+    gate = start(listening=False)
+    for n in range(5):
+        gate.post('/pay', f'key-{n}', json={'name': f'name-{n}'})
+    gate.stop()
+    chat.listen()
+    gate.start()
+    assert [message.title for message in chat.messages()] == ['5 requests need approval']
+
+
 def test_a_receiver_that_is_down_across_a_restart_hears_only_what_is_still_open(start, chat, upstream):
     gate = start(listening=False)
     resolved = lose(gate, upstream, key='resolved')

@@ -147,6 +147,14 @@ def test_state_after_a_crash(gate, upstream, path, token):
     assert '20 in the store, 0 differ' in done.stdout, done
 
 
+def test_state_without_a_database(gate, path, token) -> None:
+    gate.post(path, token)
+    close(gate)
+    (gate.data / 'counterfoil.db').unlink()
+    done = state(gate)
+    assert done.returncode == 1 and 'counterfoil.db cannot be opened' in done.stderr, done
+
+
 def test_state_without_keys(gate, path, token):
     # Shows that operations of an epoch whose key is erased are counted, not blamed.
     gate.post(path, token)

@@ -402,6 +402,20 @@ def test_no_memory_at_all_places(start, machine, upstream, path, token):
 
 
 @needs_machine
+@pytest.mark.idempotency_keys
+def test_no_memory_to_take_a_queued_write(start, machine, upstream, path, token) -> None:
+    """The gateway is idle during the pause, so the allocation that fails is the dispatcher's."""
+    gate = start(actions={'send': {'route': f'POST {path}', 'dispatch': 'outbox'}},
+                 outbox={'first_pause': '400ms', 'max_pause': '400ms'})
+    upstream.plan(path, answer(429, works=False))
+    assert gate.post(path, token, headers={'Prefer': 'wait=0'}).status == 202
+    gate.wait_log('"dispatched"')
+    machine.fail_allocation(1)
+    eventually(lambda: upstream.effects(path))
+    assert machine.allocations and settled(gate, path, token).outcome == 'replayed' and upstream.effects(path) == 1
+
+
+@needs_machine
 def test_no_memory_for_a_connection(start, machine):
     # Shows that a connection for which there is no memory at first is served a moment later, and
     # that those after it are.

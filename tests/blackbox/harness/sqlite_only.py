@@ -10,6 +10,7 @@ PATTERNS = {
     'copies, locks or damages the SQLite database with its directory': [
         'audit/test_audit.py::test_an_older_copy_is_rolled_back',
         'audit/test_audit_proofs.py::test_state',
+        'audit/test_audit_proofs.py::test_state_without_a_database',
         'durability/test_data_directory.py::test_a_full_disk',
         'durability/test_data_directory.py::test_a_file_that_may_not_grow',
         'durability/test_data_directory.py::test_the_data_can_be_opened_by_other_tools',

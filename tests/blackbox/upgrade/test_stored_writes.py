@@ -2,6 +2,7 @@
 
 It is replayed or held, or the file is refused. The data is that of release 0.10.0: see stored_v1.py.
 """
+import json
 import re
 import shlex
 
@@ -12,8 +13,10 @@ from harness.postgres import ON_POSTGRES
 from harness.rules import money, needed
 from harness.upstream import Hold, answer, held
 from harness.waiting import eventually
+from harness.webhooks import SECRET, post, private_file, sign
 
-from .stored_v1 import PATH, REMOTE, ROUTE, recorded
+from .record_stored_v1 import GLOBAL
+from .stored_v1 import FIRST, PATH, REMOTE, ROUTE, recorded
 
 HOUR, DAY = 3600, 86400
 RECORD, KEYED = {'undeclared': 'record'}, {'undeclared': 'keyed'}
@@ -371,3 +374,13 @@ def test_history_can_be_read_and_verified(site):
     assert explained.returncode == 0, explained
     verified = site.run('audit', 'verify', '--proof', 'proof.json', '--vkey', key)
     assert verified.returncode == 0, verified
+
+
+@pytest.mark.parametrize('name', ['serve-global'])
+def test_event_does_not_get_the_result_of_a_clients_write(site) -> None:
+    """The action has become an inbox, and keeps its name and business key."""
+    inbox = {'inbox': {'scheme': 'github', 'secrets': [private_file(site.home / 'secret', SECRET.encode())]}}
+    begin(site, RECORD | {'actions': {'payments': GLOBAL['actions']['payments'] | inbox}})
+    body = json.dumps(FIRST).encode()
+    response = post(site.gate, PATH, body, sign('github', 'event-1', body))
+    assert (response.status, response.slug, site.upstream.effects()) == (409, 'business-key-taken', 0)

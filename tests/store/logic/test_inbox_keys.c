@@ -97,6 +97,25 @@ static void failure_frees_the_identity(void **state)
 	ruled_done(world, unique(ruled_claim(world, "t3"), 'i'));
 }
 
+/* The failure that a probe finds may be that of the first try. */
+static void earlier_failure_does_not_end_the_next_try(void **state)
+{
+	struct world *world = world_of(state);
+	struct store_operation first = ruled_done(world, unique(ruled_claim(world, "t1"), 'i'));
+	struct store_operation second;
+	struct store_command *move;
+
+	ruled_settled(world, &first, EVENT_REFUSED);
+	second = ruled_done(world, unique(ruled_claim(world, "t2"), 'i'));
+	ruled_settled(world, &second, EVENT_LOST_SIGHT);
+	move = world_command(world, STORE_MOVE);
+	move->operation.id = second.id;
+	move->move.any_epoch = move->move.checks_reference = true;
+	move->move.event = EVENT_FOUND_FAILED;
+	assert_int_equal(world_do(world, move), STORE_REUSED);
+	assert_int_equal(ruled_found(world, &second)->operation.state, STATE_UNKNOWN);
+}
+
 static void identity_ends_with_its_time(void **state)
 {
 	struct world *world = world_of(state);
@@ -135,6 +154,7 @@ int main(void)
 		WORLD_TEST(identity_holds_under_its_former_hash),
 		WORLD_TEST(own_token_is_no_reuse),
 		WORLD_TEST(failure_frees_the_identity),
+		WORLD_TEST(earlier_failure_does_not_end_the_next_try),
 		WORLD_TEST(identity_ends_with_its_time),
 		WORLD_TEST(other_tenant_gets_no_response),
 	};
