@@ -223,6 +223,12 @@ struct store_claim {
 	size_t predecessor_count; /* STORE_CORRECTIONS_MAX at most */
 };
 
+/* The supplied response that a move replaces. */
+struct store_replacement {
+	struct hash digest;	/* of its body; STORE_LOST if that has changed */
+	struct hash budgets[2]; /* that it or the operation's reference may have opened; or zero */
+};
+
 /*
  * STORE_SETTLE and STORE_MOVE. In: operation.id and .epoch, and .account unless any will do. The
  * reference, resource, reason and decided_by replace the stored ones where given; a settlement
@@ -257,6 +263,7 @@ struct store_move {
 	/* move: only give `answer` or operation.reference to a completed operation that lacks it,
 	 * and open its budget. STORE_LOST if it is not such an operation. */
 	bool only_amends;
+	const struct store_replacement *replaces; /* with that: a supplied response; or NULL */
 	/* move: no event, but queue a suspended write again. See unsent_resume_by_operator(). */
 	bool resumes;
 	/* move: no event, but see unfinished_stop() and unfinished_dismiss(). */

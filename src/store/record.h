@@ -189,6 +189,14 @@ static inline bool record_is_erased(const struct store_operation *record)
 	return record->origin.flags & ORIGIN_ERASED;
 }
 
+/* A person completed it or added its response, so a person may replace that response. */
+static inline bool record_has_supplied_response(const struct store_operation *record)
+{
+	return record->state == STATE_COMPLETED && record->answer.is_kept &&
+	       record->decided_by.len && !str_equal(record->decided_by, STR("probe")) &&
+	       !str_equal(record->decided_by, STR("job"));
+}
+
 /* The gateway sees to it at `due_ms`. */
 static inline bool record_is_scheduled(const struct store_operation *record)
 {

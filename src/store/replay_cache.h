@@ -1,9 +1,9 @@
 /*
  * Recently replayed operations, so that a further retry does not wait for the store thread.
  *
- * A completed operation and its response change only if they are erased. No cache is then used
- * until its entries are too old (engine.uncached_until_ms), so nothing has to be invalidated. Only
- * the count of attempts can be out of date. A cache belongs to one thread.
+ * A completed operation and its response change only if an operator erases or replaces them. No
+ * cache is then used until its entries are too old (engine.uncached_until_ms), so nothing has to be
+ * invalidated. Only the count of attempts can be out of date. A cache belongs to one thread.
  */
 #ifndef STORE_REPLAY_CACHE_H
 #define STORE_REPLAY_CACHE_H

@@ -258,6 +258,11 @@ static bool has_power(struct api_call *call)
 			 role_name(call->caller.role));
 	else if (endpoint->is_of_all && !call->caller.has_all_accounts)
 		snprintf(detail, sizeof(detail), "This endpoint requires access to all accounts.");
+	else if (endpoint->needs_admin_token &&
+		 !str_equal(call->caller.credential, api_operator.credential))
+		snprintf(detail, sizeof(detail),
+			 "This endpoint uses a client's credential, so it requires the admin "
+			 "token.");
 	else
 		return true;
 	api_problem(call, PROBLEM_FORBIDDEN, detail);

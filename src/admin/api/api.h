@@ -50,6 +50,7 @@ struct api_endpoint {
 	bool is_open;		 /* answers whoever asks; `power` is not looked at */
 	enum caller_power power; /* of the caller's role */
 	bool is_of_all;		 /* and only for who sees all accounts: it cannot be told apart */
+	bool needs_admin_token;	 /* or a console session that began with it or a link */
 	enum api_body body;
 	const struct api_member
 		*members; /* of API_BODY_OBJECT: all that it may have, then {NULL} */
@@ -228,6 +229,7 @@ void api_add_reference(struct api_call *call);
 void api_resolve_many(struct api_call *call);
 void api_count_operations(struct api_call *call);
 void api_probe(struct api_call *call);
+void api_search_upstream(struct api_call *call);
 void api_permit_repeat(struct api_call *call);
 void api_erase_operation(struct api_call *call);
 void api_release(struct api_call *call);

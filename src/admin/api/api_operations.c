@@ -153,7 +153,9 @@ static void answer_lost(struct api_call *call, const struct decision *decision)
 			{PROBLEM_NOT_RESOLVABLE,
 			 "only a completed one without a reference can be given one"},
 		[DECISION_RESPONSE] = {PROBLEM_NOT_RESOLVABLE,
-				       "its response and reference cannot be replaced"},
+				       "only a response that an operator supplied can be replaced"},
+		[DECISION_REPLACE] = {PROBLEM_NOT_RESOLVABLE,
+				      "its response has just changed, so check it again"},
 		[DECISION_SEND] = {PROBLEM_NOT_SENDABLE,
 				   "only a background write that has left its queue can be sent"},
 		[DECISION_STOP] = {PROBLEM_NOT_CANCELLABLE, "it has changed, so check it again"},
@@ -169,6 +171,10 @@ static void answer_lost(struct api_call *call, const struct decision *decision)
 			 "The operation was sent again and its epoch is now %u. Check the outcome "
 			 "again.",
 			 (unsigned)operation->epoch);
+	else if (decision->has_epoch && record_has_supplied_response(operation))
+		snprintf(detail, sizeof(detail),
+			 "An operator has already supplied its response. To replace that, leave "
+			 "out the epoch.");
 	else if (decision->kind <= DECISION_RESOLVE && operation->is_version_2 &&
 		 record_is_running_job(operation))
 		snprintf(detail, sizeof(detail),
@@ -300,12 +306,16 @@ static void considered(struct store_command *command)
 	if (decision->response && !wrong)
 		wrong = decision_compare_response(decision, settings, &seen,
 						  json_member_str(call->body, "business_key"));
+	if (decision->response && seen.operation.state == STATE_COMPLETED)
+		decision->kind = DECISION_RESPONSE;
+	/* With an epoch, the operator saw an unknown write, and not this response. */
+	if (decision->response && !wrong && !decision->has_epoch &&
+	    record_has_supplied_response(&seen.operation))
+		wrong = decision_replace(decision, settings, &seen);
 	if (wrong) {
 		api_problem(call, PROBLEM_BODY_MALFORMED, wrong);
 		return;
 	}
-	if (decision->response && seen.operation.state == STATE_COMPLETED)
-		decision->kind = DECISION_RESPONSE;
 	/* The same verdict again, now with the reference that it lacked. */
 	if (decision->kind == DECISION_RESOLVE && decision->has_happened &&
 	    decision->reference.len && seen.operation.state == STATE_COMPLETED &&

@@ -22,6 +22,7 @@ static const struct api_member resolve[] = {
 };
 static const struct api_member reference[] = {{"reference", true}, {"why", true}, {0}};
 static const struct api_member probe[] = {{"headers", true}, {0}};
+static const struct api_member search[] = {{"search", true}, {0}};
 static const struct api_member resolve_many[] = {
 	{"operations", false}, {"filter", false}, {"happened", false},
 	{"why", true},	       {"retry", false},  {"dry_run", false},
@@ -230,6 +231,17 @@ static const struct api_endpoint endpoints[] = {
 		.members = probe,
 		.handler = api_probe,
 		.summary = "run an unknown or completed operation's probe once, and change nothing",
+	},
+	{
+		.method = "POST",
+		.path = OPERATION "/search",
+		.power = POWER_OPERATE,
+		.needs_admin_token = true,
+		.body = API_BODY_OBJECT,
+		.members = search,
+		.handler = api_search_upstream,
+		.summary = "search an unknown write's upstream once; needs the admin token, and is "
+			   "audited",
 	},
 	{
 		.method = "POST",

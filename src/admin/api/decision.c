@@ -21,6 +21,7 @@ static const char *const verbs[] = {
 	[DECISION_RELEASE] = "release",	  [DECISION_REFERENCE] = "reference",
 	[DECISION_RESPONSE] = "response", [DECISION_SEND] = "send",
 	[DECISION_STOP] = "stop",	  [DECISION_DISMISS] = "dismiss",
+	[DECISION_REPLACE] = "replace",
 };
 
 const char *decision_kind_name(enum decision_kind kind)
@@ -142,11 +143,34 @@ static void name_budget(const struct settings *settings, const struct store_comm
 	const struct settings_upstream *upstream =
 		settings_upstream(settings, upstream_plain_name(operation->upstream));
 
-	if (found->view.opens_budget && !has_opened_budget(settings, operation))
+	if (found->view.opens_budget && reference.len)
 		budget_hash(operation->account,
 			    upstream ? upstream_realm(upstream)
 				     : upstream_plain_name(operation->upstream),
 			    reference, out_opens);
+}
+
+const char *decision_replace(struct decision *decision, const struct settings *settings,
+			     const struct store_command *found)
+{
+	const struct store_operation *write = &found->operation;
+	const struct action *action = operation_action(settings, write);
+	struct response_facts old = {0};
+
+	if (found->view.opens_budget &&
+	    !(action && (decision->budget_id.len || decision->reference.len)))
+		return "The write opens a budget, so its action must be declared, and the response "
+		       "or --reference must give the budget's ID.";
+	if (action)
+		response_read(action, STR(""), write->answer.body, found->mem, &old);
+	/* A reference that the old response did not give stays. */
+	if (!decision->reference.len && !str_contains(write->answer.body, write->reference))
+		decision->reference = write->reference;
+	decision->kind = DECISION_REPLACE;
+	decision->replaced.digest = write->answer.digest;
+	name_budget(settings, found, old.budget_id, &decision->replaced.budgets[0]);
+	name_budget(settings, found, write->reference, &decision->replaced.budgets[1]);
+	return NULL;
 }
 
 /* An identity stays taken for as long as its claim said, whatever the settings have become. */
@@ -204,8 +228,10 @@ static struct store_command move_of(const struct decision *decision,
 		.move.stops = decision->kind == DECISION_STOP,
 		.move.dismisses = decision->kind == DECISION_DISMISS,
 		.move.blocks_retries = decision->blocks_retries,
-		.move.only_amends =
-			decision->kind == DECISION_REFERENCE || decision->kind == DECISION_RESPONSE,
+		.move.only_amends = decision->kind == DECISION_REFERENCE ||
+				    decision->kind == DECISION_RESPONSE ||
+				    decision->kind == DECISION_REPLACE,
+		.move.replaces = decision->kind == DECISION_REPLACE ? &decision->replaced : NULL,
 		.move.schedule.next_ms =
 			now_ms, /* what is the dispatcher's is sent anew without delay */
 		.operation =
@@ -220,7 +246,8 @@ static struct store_command move_of(const struct decision *decision,
 	};
 
 	keep(settings, found, now_ms, &command);
-	if (command.move.event == EVENT_FOUND_DONE && budget_id.len)
+	if (command.move.replaces || (command.move.event == EVENT_FOUND_DONE &&
+				      !has_opened_budget(settings, &found->operation)))
 		name_budget(settings, found, budget_id, &command.move.opens);
 	return command;
 }
@@ -245,6 +272,8 @@ static const char *deed_of(const struct decision *decision)
 		return "added the reference";
 	if (decision->kind == DECISION_RESPONSE)
 		return "added the response";
+	if (decision->kind == DECISION_REPLACE)
+		return "replaced the response";
 	if (decision->starts_job)
 		return "resolved: it started a job, which has not finished";
 	if (decision->has_happened)

@@ -19,6 +19,7 @@ enum decision_kind {
 	DECISION_RELEASE,   /* the lock of one, whatever became of it */
 	DECISION_REFERENCE, /* for a completed one that has none */
 	DECISION_RESPONSE,  /* likewise */
+	DECISION_REPLACE,   /* the response that an operator supplied */
 	DECISION_PROBE,	    /* to let the probe of an unknown one decide; it is only read */
 	DECISION_SEND,	    /* a suspended one */
 	DECISION_ERASE,	    /* the stored values of a finished one */
@@ -42,6 +43,7 @@ struct decision {
 	struct str budget_id;		   /* the one that `answer` names; or empty */
 	bool starts_job;		   /* `answer` shows a job without a final state */
 	struct str job_state;		   /* of that job; or empty */
+	struct store_replacement replaced; /* decision_replace() */
 };
 
 /* Its verb: "cancel", "resolve", "release", "reference", "response", "send" and so on. */
@@ -65,6 +67,10 @@ const char *decision_read_response(struct decision *decision, const struct actio
 const char *decision_compare_response(const struct decision *decision,
 				      const struct settings *settings,
 				      const struct store_command *found, struct str business_key);
+
+/* After those: makes it replace the supplied response of `found`. NULL or an error message. */
+const char *decision_replace(struct decision *decision, const struct settings *settings,
+			     const struct store_command *found);
 
 /* Say who decides; words live in `mem`. False: no room. */
 bool decision_by(struct decision *decision, const struct caller *caller, struct arena *mem);

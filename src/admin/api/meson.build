@@ -18,6 +18,7 @@ sources += files(
   'api_runs.c',
   'api_secrets.c',
   'api_table.c',
+  'api_upstream_search.c',
   'decision.c',
   'filter.c',
   'locks_json.c',

@@ -1,4 +1,4 @@
-/* Reads an operator's response. It cannot be replaced later, so it must clearly be a success. */
+/* Reads an operator's response. Clients act on it, so it must clearly be a success. */
 #include "admin/api/decision.h"
 
 #include "base/text_file.h"
@@ -11,6 +11,7 @@
 #include "gate/headers.h"
 #include "gate/project.h"
 #include "gate/upstream/ask.h"
+#include "gate/upstream/default_reference.h"
 #include "gate/upstream/job.h"
 #include "gate/upstream/key_values.h"
 #include "http/answer.h"
@@ -138,6 +139,7 @@ const char *decision_read_response(struct decision *decision, const struct actio
 				   const struct store_operation *operation, struct arena *mem)
 {
 	bool is_tool_call = str_equal(operation->method, STR(TOOL_CALL_METHOD));
+	bool is_replacement = record_has_supplied_response(operation);
 	struct str text = text_file_without_bom(decision->response->string);
 	struct store_answer *answer = &decision->answer;
 	struct response_facts facts = {0};
@@ -152,7 +154,12 @@ const char *decision_read_response(struct decision *decision, const struct actio
 	hash_bytes(answer->body.at, answer->body.len, &answer->digest);
 	if (!wrong && action && !is_tool_call)
 		response_read(action, STR(""), answer->body, mem, &facts);
-	if (!decision->reference.len && !operation->reference.len)
+	/* An amendment's reference must be unique, which a guess need not be. */
+	if (!wrong && (is_replacement || operation->state != STATE_COMPLETED) &&
+	    default_reference_applies(&(struct policy){.action = action}) &&
+	    (action || !operation->action.len))
+		facts.reference = default_reference_of_hit(operation->path, answer->body, mem);
+	if (!decision->reference.len && (is_replacement || !operation->reference.len))
 		decision->reference = facts.reference;
 	decision->budget_id = facts.budget_id;
 	if (!wrong && misses_success(action, answer->body, mem))

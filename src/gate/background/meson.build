@@ -8,6 +8,7 @@ sources += files(
   'lapser.c',
   'late_probe.c',
   'notifier.c',
+  'operator_search.c',
   'pending_sends.c',
   'plan.c',
   'probe_check.c',

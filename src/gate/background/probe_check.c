@@ -24,7 +24,8 @@ struct probe_check {
 	struct background *background;
 	probe_check_done *done;
 	void *owner;
-	struct str headers; /* the operator's */
+	struct str headers;		/* the operator's */
+	struct operator_search *search; /* or NULL */
 	struct generation *generation;
 	struct store_command found;
 	struct policy policy;
@@ -211,6 +212,42 @@ static struct store_request remains_of_request(struct probe_check *check)
 	return request;
 }
 
+static void searched(struct ask *ask)
+{
+	struct probe_check *check = ask->owner;
+
+	list_remove(&ask->link); /* it has no verdict to count */
+	check->report = (struct probe_report){
+		.has_run = true, .target = ask->target, .status = ask->status};
+	finish(check, operator_search_read(check->search, ask));
+}
+
+static void found_for_search(struct store_command *command)
+{
+	struct probe_check *check = command->owner;
+	const char *obstacle = not_attached;
+
+	if (command->result != 0 || check->background->is_draining) {
+		obstacle = "The store is unavailable, or the gateway is shutting down.";
+	} else if (use_its_settings(check)) {
+		const struct settings *settings = check->generation->settings;
+		struct str name = command->operation.upstream;
+		const struct settings_upstream *upstream =
+			adoption_upstream(check->background->gate, settings, name);
+
+		if (upstream || upstream_plain_name(name).len == name.len)
+			obstacle = operator_search_prepare(check->search, settings, upstream,
+							   command, &check->policy, &check->ask);
+	}
+	if (obstacle) {
+		finish(check, obstacle);
+		return;
+	}
+	check->ask.owner = check;
+	check->ask.done = searched;
+	background_ask(check->background, check->generation, &check->ask);
+}
+
 static void found(struct store_command *command)
 {
 	struct probe_check *check = command->owner;
@@ -249,8 +286,8 @@ static void begin(struct loop_post *post)
 	gate_ask(&check->background->station, &check->found);
 }
 
-bool probe_check_start(struct gate *gate, const struct operation_id *id, struct str headers,
-		       probe_check_done *done, void *owner)
+static bool start(struct gate *gate, const struct operation_id *id, struct str headers,
+		  struct operator_search *search, probe_check_done *done, void *owner)
 {
 	struct probe_check *check;
 
@@ -264,13 +301,26 @@ bool probe_check_start(struct gate *gate, const struct operation_id *id, struct 
 	check->done = done;
 	check->owner = owner;
 	check->headers = headers;
+	check->search = search;
 	check->found = (struct store_command){.kind = STORE_FIND,
 					      .mem = &check->mem,
-					      .done = found,
+					      .done = search ? found_for_search : found,
 					      .owner = check,
 					      .find.by_id = true,
 					      .operation = {.id = *id}};
 	arena_init(&check->mem, BACKGROUND_MEMORY);
 	loop_post(&gate->background->station.loop, &check->post);
 	return true;
+}
+
+bool probe_check_start(struct gate *gate, const struct operation_id *id, struct str headers,
+		       probe_check_done *done, void *owner)
+{
+	return start(gate, id, headers, NULL, done, owner);
+}
+
+bool probe_check_search(struct gate *gate, const struct operation_id *id,
+			struct operator_search *search, probe_check_done *done, void *owner)
+{
+	return start(gate, id, STR(""), search, done, owner);
 }

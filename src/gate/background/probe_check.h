@@ -3,6 +3,7 @@
 #define GATE_PROBE_CHECK_H
 
 #include "core/rules/inquiry.h"
+#include "gate/background/operator_search.h"
 #include "gate/gate.h"
 
 /* Valid only during the callback. */
@@ -29,5 +30,12 @@ typedef void probe_check_done(void *owner, const struct probe_report *report);
  */
 bool probe_check_start(struct gate *gate, const struct operation_id *id, struct str headers,
 		       probe_check_done *done, void *owner);
+
+/*
+ * The same with `search` in place of the probe. The report has no verdict, and its `why` may be
+ * NULL. The strings of search->hits are valid only during the callback.
+ */
+bool probe_check_search(struct gate *gate, const struct operation_id *id,
+			struct operator_search *search, probe_check_done *done, void *owner);
 
 #endif

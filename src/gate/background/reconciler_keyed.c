@@ -117,6 +117,7 @@ static void found(struct store_command *find)
 		(find->operation.state == STATE_UNKNOWN || find->operation.state == STATE_RUNNING
 			 ? has_other_search(others)
 			 : has_other_result(others));
+	bool is_supplied = find->result == 0 && record_has_supplied_response(&find->operation);
 	char id[OPERATION_ID_TEXT + 1];
 	struct str why;
 
@@ -126,10 +127,19 @@ static void found(struct store_command *find)
 		return;
 	}
 	operation_id_write(&others->list.list.found[others->next - 1].id, id);
-	why = arena_printf(&others->trial->ask_mem,
-			   "The probe found a record, but %s may have made it. Check the API, and "
-			   "use op resolve with --happened or --did-not.",
-			   id);
+	if (is_supplied)
+		why = arena_printf(
+			&others->trial->ask_mem,
+			"The probe found a record, but by its supplied response, %s may "
+			"have made it. If that response is wrong, replace it: counterfoil "
+			"op resolve %s --happened --response FILE --why TEXT",
+			id, id);
+	else
+		why = arena_printf(
+			&others->trial->ask_mem,
+			"The probe found a record, but %s may have made it. Check the API, "
+			"and run op resolve.",
+			id);
 	finish(others, why.at ? why.at : "The gateway is out of memory.");
 }
 

@@ -316,6 +316,10 @@ static enum inquiry_verdict judge(struct ask *ask, struct inquiry_input input,
 	if (!forward_decode(input.headers, buf_str(&ask->body), ask->body.max, scratch,
 			    &input.body))
 		return doubt(ask, "the response has a Content-Encoding that cannot be decoded");
+	if (ask->only_reads) {
+		ask->found_body = arena_str(ask->mem, input.body);
+		return doubt(ask, "the response is too large to inspect");
+	}
 	if (ask->request.body.len &&
 	    ask_read_request(ask->policy, &ask->request, scratch, &reading) != 0)
 		return doubt(ask,
@@ -427,7 +431,8 @@ void ask_failed(struct ask *ask, const char *why)
 
 static bool recall_marker(struct ask *ask)
 {
-	bool is_marked = ask->operation && ask->inquiry == &ask->policy->action->probe &&
+	bool is_marked = ask->operation &&
+			 (ask->only_reads || ask->inquiry == &ask->policy->action->probe) &&
 			 recovery_record_read(ask->operation->probe).marker.len;
 
 	if (is_marked ? marking_recall(ask->operation, &ask->request, ask->mem, &ask->marker,

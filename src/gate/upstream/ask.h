@@ -39,6 +39,7 @@ struct ask {
 	struct arena *mem;	      /* for what is found */
 	uint64_t account;	      /* see struct call */
 	struct other_results *others; /* see other_results.h; or NULL */
+	bool only_reads; /* no verdict: found_body becomes the decoded response, if there is one */
 	void *owner;
 	void (*done)(struct ask *ask); /* once, never inside ask_start() */
 

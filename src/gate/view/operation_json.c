@@ -93,6 +93,10 @@ static void write_response(struct json_writer *json, const struct telling *telli
 	member_hash(json, "digest", &answer->digest);
 	json_name(json, "kept");
 	json_boolean(json, answer->is_kept);
+	if (record_has_supplied_response(operation)) {
+		json_name(json, "supplied");
+		json_boolean(json, true);
+	}
 	json_close_object(json);
 }
 

@@ -155,6 +155,9 @@ int ledger_release(struct ledger *ledger, struct store_command *command);
 /* 0, and out_budget->key is 0 where there is none. */
 int ledger_find_budget(struct ledger *ledger, const struct hash *hash, int64_t now_ms,
 		       struct ledger_budget *out_budget);
+/* After a replaced response: gives the budget of `record` the ID in move->opens. */
+int ledger_rename_budget(struct ledger *ledger, const struct store_move *move,
+			 const struct ledger_rule *rule, const struct store_operation *record);
 /* By the step that completes its opener. Does nothing where it is open already. */
 int ledger_open_budget(struct ledger *ledger, const struct hash *hash,
 		       const struct ledger_rule *rule, const struct ledger_step *step);

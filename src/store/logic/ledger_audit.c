@@ -486,10 +486,11 @@ int ledger_say_erased(struct ledger *ledger, const struct store_command *command
 int ledger_say_amended(struct ledger *ledger, const struct store_command *command,
 		       const struct store_operation *record)
 {
+	const char *added = command->move.answer.status ? "response_added" : "reference_added";
 	struct store_operation operation = *record;
 	const struct ledger_said said = {
 		.type = ENTRY_RESOLUTION,
-		.events = {command->move.answer.status ? "response_added" : "reference_added"},
+		.events = {command->move.replaces ? "response_replaced" : added},
 		.answer = &command->move.answer,
 		.operation = &operation,
 		.has_end = true,

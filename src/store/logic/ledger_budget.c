@@ -44,3 +44,31 @@ int ledger_open_budget(struct ledger *ledger, const struct hash *hash,
 	memcpy(budget.facts.currency, rule->opens.currency, sizeof(budget.facts.currency));
 	return ledger->rows->budget_insert(ledger, &budget);
 }
+
+/* What was spent stays spent, so one write never allows more than its amount. */
+int ledger_rename_budget(struct ledger *ledger, const struct store_move *move,
+			 const struct ledger_rule *rule, const struct store_operation *record)
+{
+	const struct ledger_step completion = {.op = id_op(&record->id),
+					       .now_ms = record->updated_ms};
+	int64_t now_ms = lapse_now(&ledger->lapse, ledger->env);
+	struct ledger_budget budget;
+	struct operation_id id;
+	int r = ledger_find_budget(ledger, &move->opens, now_ms, &budget);
+
+	if (r < 0 || budget.key)
+		return r;
+	for (size_t i = 0; i < 2; i++) {
+		r = ledger_find_budget(ledger, &move->replaces->budgets[i], now_ms, &budget);
+		if (r < 0)
+			return r;
+		if (!budget.key || (budget.opener && budget.opener != completion.op))
+			continue;
+		r = ledger->rows->remove(ledger, ROW_BUDGET, budget.key);
+		ledger->rows->new_id(ledger, false, &id);
+		budget.key = id_op(&id);
+		budget.hash = move->opens;
+		return r < 0 ? r : ledger->rows->budget_insert(ledger, &budget);
+	}
+	return ledger_open_budget(ledger, &move->opens, rule, &completion);
+}

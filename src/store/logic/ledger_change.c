@@ -290,12 +290,36 @@ static int amend(struct ledger *ledger, struct store_command *command,
 		if (r != 0)
 			return r;
 		record->reference = command->operation.reference;
-		r = ledger->rows->operation_put(ledger, record);
 	}
+	if (command->move.answer.status)
+		record->decided_by = command->operation.decided_by;
+	r = ledger->rows->operation_put(ledger, record);
 	if (r == 0)
 		r = write_answer(ledger, step.op, &command->move.answer);
 	if (r == 0 && !had_reference && rule->flags & RULE_OPENS)
 		r = ledger_open_budget(ledger, &command->move.opens, rule, &step);
+	if (r == 0)
+		r = ledger_record_attempt(ledger, record, &command->attempt);
+	return r == 0 ? ledger_say_amended(ledger, command, record) : r;
+}
+
+/* The reference is not checked, or two writes that got each other's responses would keep them. */
+static int replace_response(struct ledger *ledger, struct store_command *command,
+			    struct store_operation *record, const struct ledger_rule *rule)
+{
+	int r;
+
+	if (!record_has_supplied_response(record) ||
+	    !hash_equal(&record->answer.digest, &command->move.replaces->digest))
+		return STORE_LOST;
+	ledger->engine.uncached_until_ms = env_monotonic_ms(ledger->env) + REPLAY_CACHE_AGE_MS;
+	record->reference = command->operation.reference;
+	record->decided_by = command->operation.decided_by;
+	r = ledger->rows->operation_put(ledger, record);
+	if (r == 0)
+		r = write_answer(ledger, id_op(&record->id), &command->move.answer);
+	if (r == 0 && rule->flags & RULE_OPENS)
+		r = ledger_rename_budget(ledger, &command->move, rule, record);
 	if (r == 0)
 		r = ledger_record_attempt(ledger, record, &command->attempt);
 	return r == 0 ? ledger_say_amended(ledger, command, record) : r;
@@ -309,6 +333,8 @@ static bool keeps_state(const struct store_move *move)
 static int intervene(struct ledger *ledger, struct store_command *command,
 		     struct store_operation *record, struct ledger_rule *rule)
 {
+	if (command->move.replaces)
+		return replace_response(ledger, command, record, rule);
 	if (command->move.only_amends)
 		return amend(ledger, command, record, rule);
 	if (command->move.resumes)

@@ -390,7 +390,7 @@ def test_roles_by_endpoint(gate):
         for role, key in keys.items():
             document = None if row['method'] == 'GET' else {}
             response = as_key(gate, key, target, row['method'], document)
-            is_let_in = role in NEEDS[row['power']]
+            is_let_in = role in NEEDS[row['power']] and not target.endswith('/search')  # admin token only
             assert (response.slug != 'forbidden') == is_let_in, (role, row, response)
             assert response.status != 401, (role, row, response)
     with Connection(gate.admin_port) as connection:

@@ -71,17 +71,21 @@ def test_bad_input_names_its_fault_and_resolves_nothing(gate, token, account, su
 
 
 @pytest.mark.parametrize('earlier, budget', [(None, 'pay_1'), ((), 'pay_1'), (('--reference', 'pay_2'), 'pay_2')])
-def test_response_is_stored_once_and_one_budget_opens(gate, token, account, supply, earlier, budget):
+def test_one_budget_opens_and_follows_a_replaced_response(gate, token, account, supply, earlier, budget):
     operation = lose(gate, token, account)
     if earlier is not None:
         op_json(gate, 'resolve', operation, '--happened', '--why', 'x', *earlier)
         assert retry(gate, token, account).status == 410
     assert supply(operation, b'{"id": "pay_1"}').returncode == 0
-    assert 'cannot be replaced' in supply(operation, b'{"id": "pay_3"}').stderr
     assert retry(gate, token, account).json() == {'id': 'pay_1'}
     assert op_json(gate, 'show', operation)['reference'] == budget
     payments = ('pay_1', 'pay_2', 'pay_3')
-    assert [name for name in payments if refund(gate, token + name, account, name, 100).status == 201] == [budget]
+    assert [name for name in payments if refund(gate, token + name, account, name, 60).status == 201] == [budget]
+    assert "budget's ID" in supply(operation, b'{}').stderr
+    assert supply(operation, b'{"id": "pay_3"}').returncode == 0
+    assert retry(gate, token, account).json() == {'id': 'pay_3'}
+    assert [(name, amount) for amount in (41, 40) for name in payments
+            if refund(gate, f'{token}{name}-{amount}', account, name, amount).status == 201] == [('pay_3', 40)]
 
 
 def test_response_stands_in_for_one_that_was_too_large_and_is_audited(gate, upstream, token, supply):

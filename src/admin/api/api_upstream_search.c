@@ -1,0 +1,174 @@
+/*
+ * Searches the upstream of an unknown write, and returns each hit as a response that `resolve`
+ * accepts. Nothing is stored. The audit entry has the search before the write's values are put in.
+ */
+#include "admin/api/api.h"
+
+#include "admin/api/decision.h"
+#include "core/rules/mask.h"
+#include "gate/background/probe_check.h"
+#include "gate/preview/preview.h"
+#include "gate/project.h"
+
+enum { TARGET_SHOWN = 1024, OWNERS_MAX = 16 };
+
+struct upstream_search {
+	struct store_command found;
+	struct operator_search search;
+	size_t written; /* hits */
+	struct arena mem, step;
+	struct json_writer json;
+	struct buf body;
+};
+
+static void write_next_hit(struct api_call *call);
+
+static struct str masked_target(const struct api_call *call, struct str target)
+{
+	const struct store_operation *write = &call->command.operation;
+	struct buf out;
+
+	buf_init(&out, API_BODY_MAX);
+	mask_url(operation_action(gate_settings_of(call->admin->gate, write), write), target,
+		 TARGET_SHOWN, &out);
+	target = arena_str(&call->exchange->mem, buf_str(&out));
+	buf_fini(&out);
+	return target;
+}
+
+static void end_hit(struct api_call *call, const char *owner)
+{
+	struct upstream_search *state = call->state;
+
+	json_put_text(&state->json, "result_of", str_from(owner));
+	json_close_object(&state->json);
+	arena_fini(&state->step);
+	write_next_hit(call);
+}
+
+/* Equal writes find the same record, though only one of them made it. */
+static void owners_listed(struct store_command *list)
+{
+	struct api_call *call = api_call_of(list);
+	const struct store_operation *write =
+		&((struct upstream_search *)call->state)->found.operation;
+	char id[OPERATION_ID_TEXT + 1] = "";
+
+	for (size_t i = 0; list->result == 0 && i < list->list.found_count; i++) {
+		const struct store_operation *other = &list->list.found[i];
+
+		if (other->state == STATE_COMPLETED && str_equal(other->path, write->path) &&
+		    str_equal(other->upstream, write->upstream))
+			operation_id_write(&other->id, id);
+	}
+	end_hit(call, id);
+}
+
+/* Returns the reference of a hit that may be used; or empty. */
+static struct str write_hit(struct api_call *call, struct str response)
+{
+	struct upstream_search *state = call->state;
+	const struct store_operation *write = &state->found.operation;
+	const struct settings *settings = gate_settings_of(call->admin->gate, write);
+	const struct action *action = operation_action(settings, write);
+	struct decision decision = {
+		.response = &(struct json_value){.type = JSON_STRING, .string = response}};
+	const char *wrong = decision_read_response(&decision, action, write, &state->step);
+	struct buf preview;
+
+	if (!wrong)
+		wrong = decision_compare_response(&decision, settings, &state->found, STR(""));
+	buf_init(&preview, PREVIEW_MAX);
+	preview_response(settings, action, &decision.answer, &preview);
+	json_open_object(&state->json);
+	json_name(&state->json, "preview");
+	json_raw(&state->json, buf_str(&preview));
+	state->body.is_spoiled |= preview.is_spoiled;
+	buf_fini(&preview);
+	json_put_text(&state->json, "response", wrong ? STR("") : response);
+	json_put_text(&state->json, "refusal", str_from(wrong));
+	json_put_text(&state->json, "reference", decision.reference);
+	return wrong ? STR("") : decision.reference;
+}
+
+static void write_next_hit(struct api_call *call)
+{
+	struct upstream_search *state = call->state;
+	struct str reference;
+
+	if (state->written == state->search.hits.count) {
+		json_close_array(&state->json);
+		json_close_object(&state->json);
+		arena_fini(&state->mem);
+		api_json_end(call, 200, &state->body);
+		return;
+	}
+	arena_init(&state->step, INT32_MAX); /* the request and the hit are bounded */
+	state->found.mem = &state->step;
+	reference = write_hit(call, state->search.hits.responses[state->written++]);
+	if (!reference.len) {
+		end_hit(call, NULL);
+		return;
+	}
+	call->command = (struct store_command){
+		.kind = STORE_LIST, .page.limit = OWNERS_MAX, .list.filter_reference = reference};
+	api_ask_in(call, &state->step, owners_listed);
+}
+
+static void searched(void *owner, const struct probe_report *report)
+{
+	struct api_call *call = owner;
+	struct upstream_search *state = call->state;
+	struct search_hits *hits = &state->search.hits;
+	struct json_writer *json = &state->json;
+
+	if (!report->has_run) {
+		api_problem(call, PROBLEM_NOT_RESOLVABLE, report->why);
+		return;
+	}
+	arena_init(&state->mem, INT32_MAX);
+	for (size_t i = 0; i < hits->count; i++)
+		hits->responses[i] = arena_str(&state->mem, hits->responses[i]);
+	api_json_begin(json, &state->body);
+	json_open_object(json);
+	json_name(json, "epoch");
+	json_integer(json, state->found.operation.epoch);
+	json_pair(json, "target", masked_target(call, report->target));
+	json_name(json, "status");
+	json_integer(json, report->status);
+	json_put_text(json, "note", str_from(report->why));
+	json_name(json, "omitted");
+	json_integer(json, (int64_t)hits->omitted);
+	json_name(json, "hits");
+	json_open_array(json);
+	write_next_hit(call);
+}
+
+static void found(struct store_command *command)
+{
+	struct api_call *call = api_call_of(command);
+	struct upstream_search *state = call->state;
+
+	if (api_operation_failed(call))
+		return;
+	state->found = *command;
+	api_audit_operation(call, "upstream_searched", masked_target(call, state->search.text));
+	if (!probe_check_search(call->admin->gate, &command->operation.id, &state->search, searched,
+				call))
+		api_problem(call, PROBLEM_OVERLOADED, NULL);
+}
+
+void api_search_upstream(struct api_call *call)
+{
+	struct upstream_search *state = api_state_new(call, sizeof(*state));
+	struct operation_id id;
+
+	if (!state || !api_operation_id(call, &id))
+		return;
+	state->search.text = api_text(call, "search");
+	if (state->search.text.len)
+		api_find_operation(call, &id, found);
+	else
+		api_problem(call, PROBLEM_BODY_MALFORMED,
+			    "\"search\" must be a request such as GET /orders?ref={ref}");
+}

@@ -1,0 +1,38 @@
+/* A search that an operator typed for one unknown write. It decides nothing. Pure. */
+#ifndef GATE_OPERATOR_SEARCH_H
+#define GATE_OPERATOR_SEARCH_H
+
+#include "core/payload.h"
+#include "gate/upstream/ask.h"
+
+enum { SEARCH_HITS_MAX = 100 };
+
+struct search_hits {
+	struct str responses[SEARCH_HITS_MAX]; /* as an operator supplies them */
+	size_t count;
+	size_t omitted; /* hits beyond those */
+};
+
+struct operator_search {
+	struct str text; /* "GET /orders?ref={ref}" */
+	struct search_hits hits;
+
+	/* private */
+	struct action undeclared; /* stands in for the action of a write that has none */
+	struct rule_inquiry inquiry;
+	struct payload payload;
+};
+
+/*
+ * Sets *policy and fills `ask`, except for its owner. `found` is the write, and has the memory.
+ * Returns why the search cannot be sent, or NULL.
+ */
+const char *operator_search_prepare(struct operator_search *search, const struct settings *settings,
+				    const struct settings_upstream *upstream,
+				    const struct store_command *found, struct policy *policy,
+				    struct ask *ask);
+
+/* Fills search->hits once `ask` is done. Returns what the operator should know of them, or NULL. */
+const char *operator_search_read(struct operator_search *search, const struct ask *ask);
+
+#endif

@@ -1,0 +1,176 @@
+"""An operator's search of an unknown write's upstream, and replacing the response that it supplied."""
+import json
+import urllib.parse
+
+import pytest
+
+from harness.client import assert_problem
+from harness.gate import Gate
+from harness.rules import op, op_json, ruled
+from harness.upstream import Upstream, answer, drop
+from harness.waiting import eventually
+
+pytestmark = pytest.mark.idempotency_keys  # the one action has a business key
+
+ACTIONS = {
+    'tickets': {'route': 'POST /teams/{team}/tickets', 'unique': {'by': ['team', 'title']}, 'unknown_fields': 'keep',
+                'fields': {'title': {'type': 'string'}, 'pin': {'type': 'string', 'secret': True}}},
+}
+SECTIONS = {'undeclared': 'keyed', 'audit': {'checkpoint_interval': '1s'}}
+
+
+@pytest.fixture(scope='module')
+def config_of_file(upstream):
+    return ruled(upstream, ACTIONS, **SECTIONS)
+
+
+def found(document, status=200):
+    return answer(status, [('Content-Type', 'application/json')], json.dumps(document).encode(), works=False)
+
+
+def lose(gate, upstream, target, token, **options):
+    upstream.plan(target.split('?')[0], drop())
+    return gate.post(target, token, **options).operation
+
+
+def search(gate, operation, text):
+    return gate.operator(f'/api/operations/{operation}/search', 'POST', {'search': text})
+
+
+def supply(gate, operation, response, **more):
+    return gate.operator(f'/api/operations/{operation}/resolve', 'POST',
+                         {'happened': True, 'why': 'checked', 'response': response, **more})
+
+
+def test_search_asks_once_with_the_credential_and_a_hit_is_replayed(gate, upstream, path, token, account):
+    ref = 'a&b=c #/../%41 {operation} é\r\nX: 1'
+    write = {'account': account, 'json': {'ref': ref, 'qty': 2}}
+    operation, mark = lose(gate, upstream, path, token, **write), upstream.mark()
+    own = {'id': 7, 'ref': ref, 'qty': 2, 'password': 'hunter2hunter2'}
+    upstream.plan('/find', found([{'id': 6, 'ref': 'another-order', 'qty': 2}, own]))
+    result = search(gate, operation, 'GET /find?ref={ref}&q=qty: "{/qty}"').json()
+    [seen] = upstream.seen(since=mark)
+    assert urllib.parse.parse_qsl(seen.target.split('?')[1]) == [('ref', ref), ('q', 'qty: "2"')]
+    assert (seen.method, seen.get('Authorization'), seen.get('Idempotency-Key')) == ('GET', account, None)
+    other, hit = result['hits']
+    assert '/ref' in other['refusal'] and other['response'] is None
+    assert (hit['refusal'], hit['reference'], hit['result_of']) == (None, '7', None)
+    assert 'hunter2' not in hit['preview']['body']
+    assert op_json(gate, 'show', operation)['state'] == 'unknown'
+    assert supply(gate, operation, hit['response'], epoch=result['epoch']).json()['reference'] == '7'
+    assert (gate.post(path, token, **write).json(), upstream.effects(path)) == (own, 1)
+    [entry] = eventually(lambda: [each for each in gate.operator('/api/audit?event=upstream_searched').json()['entries']
+                                  if each['subject'] == operation])
+    assert entry['by'] == 'admin-token' and 'GET /find?ref={ref}' in json.dumps(entry)
+
+
+@pytest.mark.parametrize('document, references', [
+    ([], []), ({}, []), ({'data': [], 'has_more': False}, []), (None, []),
+    ({'result': {'items': [{'id': 1}, {'id': 2}]}, 'total': 2}, ['1', '2']),
+    ({'id': 3, 'lines': [{'id': 4}]}, ['3']), ({'data': {'id': 5, 'tags': []}}, ['5']),
+    ({'order_no': 6, 'ref': 'A-1', 'lines': []}, [None]),
+])
+def test_hits_of_each_shape(gate, upstream, path, token, document, references):
+    operation = lose(gate, upstream, path, token, json={'ref': 'A-1'})
+    upstream.plan('/find', found(document))
+    assert [hit['reference'] for hit in search(gate, operation, '/find').json()['hits']] == references
+    assert op_json(gate, 'show', operation)['state'] == 'unknown'
+
+
+def test_errors_and_redirects_are_no_hits(gate, upstream, path, token):
+    operation, mark = lose(gate, upstream, f'{path}?tenant=t1', token, json={'ref': 'A-1'}), upstream.mark()
+    upstream.plan('/find', found({'id': 1}, 404), answer(302, [('Location', '/elsewhere')]),
+                  answer(200, [('Content-Type', 'text/html')], b'<html>Sign in</html>'), found([]), found([]))
+    for note in '404', '302', 'web page', '?tenant':
+        result = search(gate, operation, 'GET /find').json()
+        assert result['hits'] == [] and note in result['note']
+    assert search(gate, operation, 'GET /find?tenant={tenant}').json()['note'] is None
+    assert [seen.target for seen in upstream.seen(since=mark)] == ['/find'] * 4 + ['/find?tenant=t1']
+
+
+def test_values_come_from_the_route_and_from_a_form(gate, upstream, path, token):
+    ticket = lose(gate, upstream, '/teams/ops/tickets', token, json={'title': 'Disk full', 'queue': 'q/1'})
+    form = lose(gate, upstream, path, token + '-form', body=b'ref=A+1',
+                headers=[('Content-Type', 'application/x-www-form-urlencoded')])
+    mark = upstream.mark()
+    assert search(gate, ticket, 'GET /teams/{team}/{queue}?title={title}').status == 200
+    assert search(gate, form, 'GET /find?ref={ref}').status == 200
+    assert [seen.target for seen in upstream.seen(since=mark)] == [
+        '/teams/ops/q%2F1?title=Disk%20full', '/find?ref=A%201']
+
+
+def test_refused_searches_send_nothing(gate, upstream, token):
+    operation = lose(gate, upstream, '/teams/web/tickets', token, json={'title': '..', 'pin': '1234'})
+    mark = upstream.mark()
+    for text, message in [
+        (f'GET {upstream.url}/find', 'GET of a path'), (f'GET {upstream.url.removeprefix("http:")}', 'GET of a path'),
+        ('DELETE /find', 'GET of a path'), ('{title}', 'GET of a path'), ('GET /find?_method=DELETE', 'may be a write'),
+        ('GET /find/{title}', 'dot segments'), ('GET /find?a={missing}', '{missing}'), ('GET /find?a={pin}', 'secret'),
+        ('GET /find?a={/pin}', 'secret'), ('GET /find?a=' + 'x' * 9000, 'GET of a path'),
+    ]:
+        refusal = search(gate, operation, text)
+        assert refusal.status == 409 and message in refusal.json()['detail'], text[:50]
+    key = gate.key(None, 'ana', 'operator', all_accounts=True)['key']
+    assert_problem(gate.admin(f'/api/operations/{operation}/search', 'POST', [('Authorization', f'Bearer {key}')],
+                              b'{"search": "GET /find"}'), 403, 'forbidden', operation=False)
+    assert upstream.seen(since=mark) == []
+
+
+def test_credential_does_not_follow_a_changed_url(tmp_path, upstream, path, token, account):
+    other = Upstream()
+    gate = Gate(tmp_path, config=ruled(upstream, ACTIONS, **SECTIONS)).start()
+    try:
+        operation = lose(gate, upstream, path, token, account=account, json={})
+        gate.stop()
+        gate.write_config(ruled(other, ACTIONS, **SECTIONS))
+        assert 'has changed' in search(gate.start(), operation, 'GET /find').json()['detail']
+        assert other.seen() == []
+    finally:
+        gate.stop()
+        other.stop()
+
+
+def test_hit_names_the_equal_write_that_has_it(gate, upstream, path, token):
+    first, second = (lose(gate, upstream, path, token + n, json={'ref': 'A-1'}) for n in 'ab')
+    upstream.plan('/find', *[found([{'id': 9, 'ref': 'A-1'}])] * 2)
+    assert supply(gate, first, search(gate, first, 'GET /find').json()['hits'][0]['response']).status == 200
+    assert search(gate, second, 'GET /find').json()['hits'][0]['result_of'] == first
+
+
+def test_replacement_reaches_the_next_retry_and_is_audited(gate, upstream, path, token):
+    operation = lose(gate, upstream, path, token, json={'ref': 'A-1'})
+    assert supply(gate, operation, '{"id": 1}').json()['response']['supplied']
+    with gate.connect() as connection:  # one worker, whose cache now has the response
+        def retry():
+            return gate.post(path, token, json={'ref': 'A-1'}, connection=connection).json()
+        assert [retry() for _ in range(3)] == [{'id': 1}] * 3
+        assert 'already supplied' in supply(gate, operation, '{"id": 3}', epoch=1).json()['detail']
+        assert supply(gate, operation, '{"id": 2}').json()['reference'] == '2'
+        assert (retry(), upstream.effects(path)) == ({'id': 2}, 1)
+    query = f'/api/audit?operation={operation}&event=response_replaced'
+    [entry] = eventually(lambda: gate.operator(query).json()['entries'])
+    assert (entry['reference'], entry['reason'], entry['by']) == ('2', 'checked', 'operator')
+
+
+def test_upstream_response_is_never_replaced(gate, path, token):
+    made = gate.post(path, token)
+    assert_problem(supply(gate, made.operation, '{"id": 2}'), 409, 'not-resolvable', operation=False)
+    assert gate.post(path, token).body == made.body
+
+
+def test_probe_names_the_command_that_replaces_a_wrong_response(tmp_path, upstream, path, token):
+    gate = Gate(tmp_path, config=ruled(upstream, {}, **SECTIONS)).start()
+    try:
+        first, second = (lose(gate, upstream, path, token + ref, json={'ref': ref}) for ref in ('A-1', 'B-2'))
+        assert supply(gate, first, '[{"id": 1, "ref": "A-1"}]').status == 200
+        upstream.plan('/find', *[found([{'id': 2, 'ref': 'B-2'}])] * 2)
+        probe = {'get': '/find?ref={ref}', 'found': {'status': 200, 'at': '/0'}}
+        gate.reload(ruled(upstream, {'orders': {'route': f'POST {path}', 'unique': {'by': ['ref']}, 'probe': probe}},
+                          **SECTIONS))
+        said = ' '.join(op(gate, 'resolve', second, '--probe').stdout.split())
+        assert f'replace it: counterfoil op resolve {first} --happened --response FILE --why TEXT' in said
+        (tmp_path / 'order').write_text('{"id": 1, "ref": "A-1"}')
+        op_json(gate, 'resolve', first, '--happened', '--response', tmp_path / 'order', '--why', 'not the list')
+        assert op_json(gate, 'resolve', second, '--probe')['resolved'] == 1
+    finally:
+        gate.stop()
