@@ -93,7 +93,6 @@ static const char *why_too_late(const struct call *call)
 			   : "timed out connecting to the upstream";
 }
 
-/* One text for each kind of failure: people and programs compare them. */
 static const char *why_ended(const struct call *call, enum call_result result)
 {
 	switch (result) {
@@ -146,6 +145,11 @@ void call_finish(struct call *call, enum call_result result)
 		sending = SENDING_NEVER_LEFT;
 		reason =
 			"the upstream requires a valid client certificate (see client_certificate)";
+		call->failure = NET_TLS;
+	} else if (result == CALL_TIMED_OUT) {
+		call->failure = NET_TIMEOUT;
+	} else if (result == CALL_HEAD_TOO_LARGE) {
+		call->failure = NET_HEAD_TOO_LARGE;
 	}
 	call->is_timed_out = result == CALL_TIMED_OUT;
 	call->is_dropped = (result == CALL_CLOSED || result == CALL_BROKEN) && !call->answer.status;
@@ -159,7 +163,8 @@ void call_finish(struct call *call, enum call_result result)
 void call_fail_to_connect(struct call *call, const struct channel_failure *failure,
 			  const char *error)
 {
-	call->is_timed_out = failure->is_timed_out;
+	call->failure = failure->code;
+	call->is_timed_out = failure->code == NET_TIMEOUT;
 	call->is_unreachable = true;
 	call->error = strdup(*error ? error : failure->reason);
 	end_call(call, SENDING_NEVER_LEFT, failure->reason);

@@ -16,6 +16,7 @@
 #include "core/outcome.h"
 #include "http/cut_check.h"
 #include "http/response_reader.h"
+#include "net/failure.h"
 #include "net/loop.h"
 
 enum {
@@ -106,6 +107,7 @@ struct call {
 	struct http_answer answer; /* its head; once it is over, also its trailers */
 	const char *reason; /* once it is over: why, one text for one kind of fault; NULL: as it
 			       should */
+	enum net_failure failure;
 	bool is_timed_out;
 	bool is_unreachable;	 /* nothing was sent, because no connection could be established */
 	bool is_dropped;	 /* the connection was closed or reset before any response */

@@ -28,7 +28,8 @@ static void connect_timed_out(struct loop_timer *timer)
 	struct channel *channel = list_entry(timer, struct channel, timer);
 
 	channel_set_error(channel, channel->ssl ? "TLS handshake" : "connect", "timed out");
-	channel_fail(channel, "timed out connecting to the upstream", true);
+	channel_fail(channel,
+		     (struct channel_failure){NET_TIMEOUT, "timed out connecting to the upstream"});
 }
 
 static void report_input(struct loop_task *task)
@@ -121,12 +122,12 @@ static void set_system_error(struct channel *channel, const char *what, int numb
 	channel_set_error(channel, what, uv_strerror(uv_translate_sys_error(number)));
 }
 
-void channel_fail(struct channel *channel, const char *reason, bool is_timed_out)
+void channel_fail(struct channel *channel, struct channel_failure failure)
 {
 	loop_timer_cancel(&channel->timer);
 	set_poll(channel, 0);
 	connect_end(channel);
-	channel->events->opened(channel->owner, &(struct channel_failure){reason, is_timed_out});
+	channel->events->opened(channel->owner, &failure);
 }
 
 static void report_open(struct channel *channel)
@@ -139,10 +140,10 @@ static void report_open(struct channel *channel)
 
 static void continue_handshake(struct channel *channel)
 {
-	const char *reason = client_tls_handshake(channel);
+	struct channel_failure failure = client_tls_handshake(channel);
 
-	if (reason)
-		channel_fail(channel, reason, false);
+	if (failure.reason)
+		channel_fail(channel, failure);
 	else if (channel->is_open)
 		report_open(channel);
 	else
@@ -170,10 +171,11 @@ static bool adopt_socket(struct channel *channel, int socket)
 
 void channel_connected(struct channel *channel, int socket)
 {
-	const char *reason;
+	struct channel_failure failure;
 
 	if (!adopt_socket(channel, socket)) {
-		channel_fail(channel, "could not connect to the upstream", false);
+		channel_fail(channel, (struct channel_failure){
+					      NET_OTHER, "could not connect to the upstream"});
 		return;
 	}
 	if (!channel->own_connector)
@@ -185,9 +187,9 @@ void channel_connected(struct channel *channel, int socket)
 		report_open(channel);
 		return;
 	}
-	reason = client_tls_start(channel);
-	if (reason)
-		channel_fail(channel, reason, false);
+	failure = client_tls_start(channel);
+	if (failure.reason)
+		channel_fail(channel, failure);
 	else
 		continue_handshake(channel);
 }

@@ -8,6 +8,7 @@
 #define NET_CLIENT_CHANNEL_H
 
 #include "base/str.h"
+#include "net/failure.h"
 #include "net/loop.h"
 
 /* Opens channels to one destination, and caches its address, CA certificates and TLS session. */
@@ -27,8 +28,8 @@ struct dialer_settings {
 };
 
 struct channel_failure {
-	const char *reason; /* a constant, the same for every failure of its kind */
-	bool is_timed_out;
+	enum net_failure code;
+	const char *reason; /* a constant; NULL: nothing failed */
 };
 
 /* An event may close its channel. */

@@ -83,15 +83,15 @@ void connector_free(struct connector *connector);
 /* libcurl has connected `socket`, and still owns it. */
 void channel_connected(struct channel *channel, int socket);
 /* Report that the channel could not be opened. */
-void channel_fail(struct channel *channel, const char *reason, bool is_timed_out);
+void channel_fail(struct channel *channel, struct channel_failure failure);
 void channel_set_error(struct channel *channel, const char *what, const char *cause);
 /* Read and write below TLS. */
 ssize_t channel_read_socket(struct channel *channel, char *out, size_t max);
 ssize_t channel_write_socket(struct channel *channel, struct str first, struct str second);
 
-/* Both return why they failed, or NULL. The handshake sets `is_open` when it is complete. */
-const char *client_tls_start(struct channel *channel);
-const char *client_tls_handshake(struct channel *channel);
+/* Both return why they failed. The handshake sets `is_open` when it is complete. */
+struct channel_failure client_tls_start(struct channel *channel);
+struct channel_failure client_tls_handshake(struct channel *channel);
 ssize_t client_tls_read(struct channel *channel, char *out, size_t max);
 ssize_t client_tls_write(struct channel *channel, struct str first, struct str second);
 bool client_tls_has_input(const struct channel *channel);

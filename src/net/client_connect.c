@@ -152,32 +152,41 @@ static int on_timeout_wanted(CURLM *multi, long ms, void *owner)
 /* Results. */
 
 /* One text for each kind of failure, whatever the version of libcurl. */
-static const char *why_failed(const struct channel *channel, CURLcode code)
+static struct channel_failure why_failed(const struct channel *channel, CURLcode code)
 {
 	long proxy_status = 0;
 
 	curl_easy_getinfo(channel->easy, CURLINFO_HTTP_CONNECTCODE, &proxy_status);
 	if (proxy_status >= 300 || code == CURLE_PROXY)
-		return "the proxy refused to connect to the upstream";
+		return (struct channel_failure){NET_PROXY,
+						"the proxy refused to connect to the upstream"};
 	switch (code) {
 	case CURLE_COULDNT_RESOLVE_HOST:
-		return "could not resolve the upstream's host name";
+		return (struct channel_failure){NET_DNS,
+						"could not resolve the upstream's host name"};
 	case CURLE_COULDNT_RESOLVE_PROXY:
-		return "could not resolve the proxy's host name";
+		return (struct channel_failure){NET_PROXY,
+						"could not resolve the proxy's host name"};
 	case CURLE_OPERATION_TIMEDOUT:
-		return "timed out connecting to the upstream";
+		return (struct channel_failure){NET_TIMEOUT,
+						"timed out connecting to the upstream"};
 	case CURLE_SEND_ERROR:
 	case CURLE_RECV_ERROR:
-		return "the connection broke before anything was sent";
+		return (struct channel_failure){NET_OTHER,
+						"the connection broke before anything was sent"};
 	case CURLE_SSL_CONNECT_ERROR:
-		return "the TLS handshake with the proxy failed";
+		return (struct channel_failure){NET_PROXY,
+						"the TLS handshake with the proxy failed"};
 	case CURLE_PEER_FAILED_VERIFICATION:
-		return "the proxy's certificate failed verification";
+		return (struct channel_failure){NET_PROXY,
+						"the proxy's certificate failed verification"};
 	case CURLE_OUT_OF_MEMORY:
-		return "out of memory";
+		return (struct channel_failure){NET_OTHER, "out of memory"};
 	default:
-		return channel->dialer->settings.proxy ? "could not connect to the proxy"
-						       : "could not connect to the upstream";
+		if (channel->dialer->settings.proxy)
+			return (struct channel_failure){NET_PROXY,
+							"could not connect to the proxy"};
+		return (struct channel_failure){NET_OTHER, "could not connect to the upstream"};
 	}
 }
 
@@ -199,8 +208,7 @@ static void collect_results(struct loop_task *task)
 		if (socket != CURL_SOCKET_BAD)
 			channel_connected(channel, socket);
 		else
-			channel_fail(channel, why_failed(channel, code),
-				     code == CURLE_OPERATION_TIMEDOUT);
+			channel_fail(channel, why_failed(channel, code));
 	}
 }
 

@@ -80,7 +80,7 @@ static void fail_to_open(struct pool_connection *connection, const struct channe
 {
 	struct client *client = connection->client;
 	bool is_unreachable =
-		failure->is_timed_out && client->connection_count == client->opening_count;
+		failure->code == NET_TIMEOUT && client->connection_count == client->opening_count;
 	uint64_t route = connection->route;
 	struct call *call;
 

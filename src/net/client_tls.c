@@ -20,7 +20,8 @@
 
 enum { CONTEXT_LIFETIME_MS = 60 * 1000, HOST_NAME_BYTES = 256 };
 
-static const char why_handshake_failed[] = "the TLS handshake with the upstream failed";
+static const struct channel_failure why_handshake_failed = {
+	NET_TLS, "the TLS handshake with the upstream failed"};
 
 /* The socket as a BIO. */
 
@@ -277,22 +278,23 @@ static const char *why_no_context(struct channel *channel)
 	return "could not load the CA certificates (see ca_file)";
 }
 
-const char *client_tls_start(struct channel *channel)
+struct channel_failure client_tls_start(struct channel *channel)
 {
 	struct dialer *dialer = channel->dialer;
 	BIO *socket;
 
 	ERR_clear_error();
 	if (!refresh_context(dialer))
-		return why_no_context(channel);
+		return (struct channel_failure){NET_UNVERIFIED, why_no_context(channel)};
 	channel->ssl = SSL_new(dialer->context);
 	socket = channel->ssl ? socket_new(channel) : NULL;
 	if (!socket)
-		return "out of memory";
+		return (struct channel_failure){NET_OTHER, "out of memory"};
 	SSL_set_bio(channel->ssl, socket, socket);
 	if (dialer->settings.certificate && !load_certificate(channel->ssl, &dialer->settings)) {
 		note_error(channel, "client certificate");
-		return "could not load client_certificate or client_key";
+		return (struct channel_failure){NET_TLS,
+						"could not load client_certificate or client_key"};
 	}
 	if (!SSL_set_app_data(channel->ssl, channel) ||
 	    (!is_address(dialer->host) && !SSL_set_tlsext_host_name(channel->ssl, dialer->host)) ||
@@ -300,7 +302,7 @@ const char *client_tls_start(struct channel *channel)
 		note_error(channel, "TLS handshake");
 		return why_handshake_failed;
 	}
-	return NULL;
+	return (struct channel_failure){0};
 }
 
 static bool is_certificate_alert(int description)
@@ -352,7 +354,7 @@ bool channel_is_unverified(const struct channel *channel)
 	       SSL_get_verify_result(channel->ssl) != X509_V_OK;
 }
 
-const char *client_tls_handshake(struct channel *channel)
+struct channel_failure client_tls_handshake(struct channel *channel)
 {
 	SSL *ssl = channel->ssl;
 	int error;
@@ -365,16 +367,18 @@ const char *client_tls_handshake(struct channel *channel)
 			SSL_set_msg_callback(ssl, on_first_record);
 		channel->may_have_input |= client_tls_has_input(channel);
 		channel->is_open = true;
-		return NULL;
+		return (struct channel_failure){0};
 	}
 	if (must_wait(channel, error))
-		return NULL;
+		return (struct channel_failure){0};
 	note_error(channel, "TLS handshake");
 	if (!channel_is_unverified(channel))
 		return why_handshake_failed;
 	channel_set_error(channel, "SSL certificate problem",
 			  X509_verify_cert_error_string(SSL_get_verify_result(ssl)));
-	return "the upstream's certificate failed verification (for a private CA, set ca_file)";
+	return (struct channel_failure){
+		NET_UNVERIFIED,
+		"the upstream's certificate failed verification (for a private CA, set ca_file)"};
 }
 
 /* Records. */

@@ -194,6 +194,7 @@ static void ready(void *owner, struct token *token, const char *why_not, bool is
 	use->token = token;
 	if (!token) {
 		use->call->is_unreachable = is_unreachable;
+		use->call->failure = NET_NO_TOKEN;
 		call_refuse(use->call, why_not);
 		return;
 	}

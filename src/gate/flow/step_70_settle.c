@@ -219,8 +219,8 @@ static enum step tell_given_up(struct request *request)
 /* NULL unless the upstream did respond. */
 static const char *why_unusable(const struct forward *forward)
 {
-	bool has_responded = forward->sending == SENDING_ANSWERED ||
-			     str_equal(str_from(forward->failure), STR(RESPONSE_HEAD_TOO_LARGE));
+	bool has_responded =
+		forward->sending == SENDING_ANSWERED || forward->failure_code == NET_HEAD_TOO_LARGE;
 
 	return has_responded ? forward->failure : NULL;
 }

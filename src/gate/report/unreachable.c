@@ -1,4 +1,4 @@
-/* Sorts the upstream client's failures, each of which has a fixed text (see unreachable.h). */
+/* Reports the upstream client's failures (see unreachable.h). */
 #include "gate/report/unreachable.h"
 
 #include "gate/headers.h"
@@ -7,27 +7,18 @@
 
 enum report_detail unreachable_cause(const struct call *call)
 {
-	static const struct {
-		const char *words;
-		enum report_detail cause;
-	} causes[] = {
-		{"token endpoint", DETAIL_TOKEN_ENDPOINT},
-		{"proxy", DETAIL_PROXY},
-		{"resolve", DETAIL_DNS},
-		{"timed out", DETAIL_TIMEOUT},
-		{"failed verification", DETAIL_UNVERIFIED},
-		{"CA certificates", DETAIL_UNVERIFIED},
-		{"certificate", DETAIL_TLS},
-		{"TLS", DETAIL_TLS},
+	static const enum report_detail causes[] = {
+		[NET_OTHER] = DETAIL_CONNECT,
+		[NET_DNS] = DETAIL_DNS,
+		[NET_PROXY] = DETAIL_PROXY,
+		[NET_TIMEOUT] = DETAIL_TIMEOUT,
+		[NET_TLS] = DETAIL_TLS,
+		[NET_UNVERIFIED] = DETAIL_UNVERIFIED,
+		[NET_NO_TOKEN] = DETAIL_TOKEN_ENDPOINT,
+		[NET_HEAD_TOO_LARGE] = DETAIL_CONNECT,
 	};
 
-	if (!call->is_unreachable)
-		return DETAIL_NOT_STARTED;
-	for (size_t i = 0; i < sizeof(causes) / sizeof(causes[0]); i++) {
-		if (strstr(call->reason, causes[i].words))
-			return causes[i].cause;
-	}
-	return DETAIL_CONNECT;
+	return call->is_unreachable ? causes[call->failure] : DETAIL_NOT_STARTED;
 }
 
 /* Many servers ask for a certificate without needing one. nginx demands it with a 400 page. */

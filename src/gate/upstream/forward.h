@@ -77,7 +77,8 @@ struct forward {
 	bool is_doubted;      /* left unknown by a redirect, a page or an error in a 2xx */
 	const char *failure;  /* why the response is missing, incomplete or doubted; or NULL */
 	const char *error;    /* the same in detail, for the log; or NULL */
-	int http_status;      /* of a remote MCP server; or 0 */
+	enum net_failure failure_code; /* of a missing or incomplete response */
+	int http_status;	       /* of a remote MCP server; or 0 */
 	int64_t duration_us;
 	bool had_no_turn;  /* not tried: every connection was busy */
 	bool lacks_secret; /* not tried: the upstream's secret is not set */

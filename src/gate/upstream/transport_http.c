@@ -275,6 +275,7 @@ static void call_done(struct call *call, enum sending sending)
 	credential_end(&forward->credential);
 	forward->status = call->answer.status;
 	forward->failure = call->reason;
+	forward->failure_code = call->failure;
 	if (call_error(call)) /* copied: the dispatcher logs it after the call is freed */
 		forward->error = arena_str(forward->mem, str_from(call_error(call))).at;
 	forward->duration_us = call->duration_us;
