@@ -128,9 +128,18 @@ struct report_place {
 	char operation[REPORT_OPERATION_SIZE]; /* on a shared endpoint; or empty */
 };
 
+/* What an item's note quotes from a request or response. A stored report leaves that out. */
+enum report_quote {
+	QUOTE_NONE,
+	QUOTE_KEY,   /* a business key, before quote_edge */
+	QUOTE_ERROR, /* an upstream's error, from quote_edge on */
+};
+
 struct report_item {
 	enum report_kind kind;
 	uint8_t has_probe_reason; /* as its note */
+	uint8_t quote;		  /* enum report_quote */
+	uint16_t quote_edge;	  /* an offset in `note` */
 	uint64_t count;
 	struct operation_id id; /* the newest; zero for a kind without operations */
 	union {

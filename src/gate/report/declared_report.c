@@ -20,10 +20,6 @@
 #define FREE_KEY       "use op repeat --free-key"
 #define RENEWAL_ADVICE "If the credential was only renewed, set `same_user: true`"
 
-#define ERROR_CONDITION "`failed_when: ["
-
-#define CAPPED_KEY "Its business key is "
-
 enum { NAMES_MAX = 72, CAPPED_KEYS_MAX = 10 };
 
 static const char *way_out(const struct request *request);
@@ -72,13 +68,13 @@ static bool has_room_for_key(const struct run_report *report, struct str key_tex
 	size_t count = 0;
 
 	for (size_t i = 0; i < MIN(report->used, (size_t)REPORT_ITEMS_MAX); i++) {
-		struct str note = report_note(&report->items[i]);
+		const struct report_item *item = &report->items[i];
 
-		if (report->items[i].kind != REPORT_REJECTED)
+		if (item->kind != REPORT_REJECTED || item->quote != QUOTE_KEY)
 			continue;
-		if (str_starts_with(note, key_text))
+		if (str_equal(str_cut(report_note(item), item->quote_edge), key_text))
 			return true;
-		count += str_starts_with(note, STR(CAPPED_KEY));
+		count++;
 	}
 	return count < CAPPED_KEYS_MAX;
 }
@@ -86,15 +82,19 @@ static bool has_room_for_key(const struct run_report *report, struct str key_tex
 static void report_rejection(const struct request *request, const struct report_place *place,
 			     struct run_report *report)
 {
-	struct problem_facts problem = request->result.problem;
-	struct str key = declared_capped_key(request), text = {0};
+	const struct problem_facts problem = request->result.problem;
+	struct report_item line = rejection_line(&problem, place);
+	struct str key = declared_capped_key(request), quote = {0};
 
 	if (key.len && problem.detail)
-		text = arena_printf(request->mem, CAPPED_KEY "%.*s. %s", STR_ARG(key),
-				    problem.detail);
-	if (text.at && has_room_for_key(report, str_cut(text, text.len - strlen(problem.detail))))
-		problem.detail = text.at;
-	rejection_report(&problem, place, report);
+		quote = arena_printf(request->mem, "Its business key is %.*s. ", STR_ARG(key));
+	if (quote.at && quote.len < REPORT_NOTE_SIZE && has_room_for_key(report, quote)) {
+		report_set_note(&line,
+				arena_printf(request->mem, "%s%s", quote.at, problem.detail));
+		line.quote = QUOTE_KEY;
+		line.quote_edge = (uint16_t)quote.len;
+	}
+	run_report_add(report, &line);
 }
 
 static void report_after_unknown(const struct request *request, struct report_item item,
@@ -322,27 +322,22 @@ struct str declared_error_advice(const struct store_answer *answer, bool is_tool
 
 	if (!condition.len)
 		return STR("");
-	return arena_printf(
-		mem,
-		"Check the %s, and use op resolve. Only if this error proves that "
-		"nothing happened, give the %s an action with " ERROR_CONDITION "%.*s]`",
-		is_tool ? "server" : "upstream", is_tool ? "tool" : "route", STR_ARG(condition));
+	return arena_printf(mem,
+			    "Check the %s, and use op resolve. Only if this error proves that "
+			    "nothing happened, give the %s an action with `failed_when: [%.*s]`",
+			    is_tool ? "server" : "upstream", is_tool ? "tool" : "route",
+			    STR_ARG(condition));
 }
 
-static void drop_capped_key(struct report_item *line)
+void declared_note_error(struct report_item *item, struct str advice)
 {
-	struct str note = report_note(line), rest = STR("");
-	char text[REPORT_NOTE_SIZE];
+	size_t edge = str_find(advice, '"');
 
-	if (!str_starts_with(note, STR(CAPPED_KEY)))
-		return;
-	for (; note.len; note = str_from_index(note, 1)) { /* the key may contain these words too */
-		if (str_starts_with(note, STR(". The cap of ")))
-			rest = str_from_index(note, 2);
+	report_set_note(item, advice);
+	if (edge < report_note(item).len && edge < advice.len) {
+		item->quote = QUOTE_ERROR;
+		item->quote_edge = (uint16_t)edge;
 	}
-	snprintf(text, sizeof(text), "%.*s", STR_ARG(rest));
-	line->note[0] = '\0';
-	report_set_note(line, str_from(text));
 }
 
 void declared_drop_error_quotes(struct report_lines *shown)
@@ -350,16 +345,17 @@ void declared_drop_error_quotes(struct report_lines *shown)
 	shown->key_count = 0;
 	for (size_t i = 0; i < shown->count; i++) {
 		struct report_item *line = &shown->lines[i];
-		struct str note = report_note(line);
-		struct str condition = str_from_index(note, str_index(note, STR(ERROR_CONDITION)));
-		size_t start = note.len - condition.len + str_find(condition, '"');
+		struct str note = report_note(line), start = str_cut(note, line->quote_edge);
 		char text[2 * REPORT_NOTE_SIZE];
 
-		if (start == note.len || str_starts_with(note, STR(CAPPED_KEY))) {
-			drop_capped_key(line);
+		if (!line->quote || !note.len)
 			continue;
-		}
-		snprintf(text, sizeof(text), "%.*s\"TEXT\"}]`", (int)start, note.at);
+		if (line->quote == QUOTE_KEY)
+			snprintf(text, sizeof(text), "%.*s",
+				 STR_ARG(str_from_index(note, start.len)));
+		else
+			snprintf(text, sizeof(text), "%.*s\"TEXT\"}]`", STR_ARG(start));
+		line->note[0] = '\0';
 		report_set_note(line, str_from(text));
 	}
 }

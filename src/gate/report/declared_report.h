@@ -31,6 +31,9 @@ void resend_report(const struct request *request, const struct report_place *pla
 struct str declared_error_advice(const struct store_answer *answer, bool is_tool,
 				 struct arena *mem);
 
+/* Sets the note to such advice, and marks where it quotes the error. */
+void declared_note_error(struct report_item *item, struct str advice);
+
 /*
  * Removes the error's words from those notes, and the business key from a cap's, because `op erase`
  * does not edit a run's record.

@@ -98,6 +98,7 @@ void intercepted_reject(struct exchange *exchange, const struct problem_facts *p
 	const struct interception *interception = interception_of(exchange);
 	const struct http_request *http = &exchange->request;
 	struct report_place place = {0};
+	struct report_item line;
 
 	if (!interception || !interception_generation(interception) ||
 	    (request_method_is_safe(http->method) && problem->problem != PROBLEM_UNDECLARED &&
@@ -108,7 +109,8 @@ void intercepted_reject(struct exchange *exchange, const struct problem_facts *p
 		secret_path_action(interception_generation(interception)->settings,
 				   http->parts.path),
 		&place);
-	rejection_report(problem, &place, interception->report);
+	line = rejection_line(problem, &place);
+	run_report_add(interception->report, &line);
 }
 
 static int64_t content_digest(const struct request *request)
@@ -183,10 +185,11 @@ static void report_outcome(struct request *request)
 	if (result->outcome == OUTCOME_UNKNOWN || result->state == STATE_UNKNOWN) {
 		const struct store_answer error = wording_last_response(request);
 
-		report_set_note(&own->item,
-				request->recovers_itself
-					? STR(RETRY_ADVICE)
-					: declared_error_advice(&error, false, request->mem));
+		if (request->recovers_itself)
+			report_set_note(&own->item, STR(RETRY_ADVICE));
+		else
+			declared_note_error(&own->item,
+					    declared_error_advice(&error, false, request->mem));
 		add(request, REPORT_UNKNOWN);
 		own->item.note[0] = '\0';
 	} else if (!has_happened) {

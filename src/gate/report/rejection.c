@@ -4,8 +4,8 @@
 #include "gate/flow/request.h"
 #include "store/outage.h"
 
-void rejection_report(const struct problem_facts *problem, const struct report_place *place,
-		      struct run_report *report)
+struct report_item rejection_line(const struct problem_facts *problem,
+				  const struct report_place *place)
 {
 	const struct problem_kind *kind = problem_kind(problem->problem);
 	struct report_item item = {.kind = REPORT_REJECTED, .place = *place};
@@ -20,7 +20,7 @@ void rejection_report(const struct problem_facts *problem, const struct report_p
 	}
 	snprintf(item.problem, sizeof(item.problem), "%s", kind->slug);
 	report_set_note(&item, str_from(note));
-	run_report_add(report, &item);
+	return item;
 }
 
 /* The others have lines of their own, or will still be sent. */

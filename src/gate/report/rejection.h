@@ -7,8 +7,8 @@
 
 struct request;
 
-void rejection_report(const struct problem_facts *problem, const struct report_place *place,
-		      struct run_report *report);
+struct report_item rejection_line(const struct problem_facts *problem,
+				  const struct report_place *place);
 
 /* Is the request's result a rejection that no other kind of line covers? */
 bool rejection_is_result(const struct request *request);

@@ -38,8 +38,10 @@ void report_set_note(struct report_item *item, struct str sentences)
 			sentences.len--;
 		sentences.len -= sentences.len ? 2 : 0;
 	}
-	if (sentences.len)
-		snprintf(item->note, sizeof(item->note), "%.*s", STR_ARG(sentences));
+	if (!sentences.len)
+		return;
+	snprintf(item->note, sizeof(item->note), "%.*s", STR_ARG(sentences));
+	item->quote = QUOTE_NONE;
 }
 
 bool report_may_be_id(struct str segment)

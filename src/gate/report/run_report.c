@@ -198,6 +198,7 @@ struct report_item *run_report_add(struct run_report *report, const struct repor
 		line.place = report->items[slot].place;
 		memcpy(line.note, report->items[slot].note, sizeof(line.note));
 		line.has_probe_reason = true;
+		line.quote = QUOTE_NONE;
 	}
 	if (item->kind >= REPORT_REPLAYED && count > 1) {
 		report_place_merge(&line.place, &report->items[slot].place);

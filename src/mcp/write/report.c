@@ -110,7 +110,7 @@ static void add(const struct mcp_call *call, enum report_kind kind, int64_t deta
 					  call->request->policy.action))
 		report_set_note(&item, STR(TOOL_ERROR_ADVICE));
 	else if (kind == REPORT_UNKNOWN)
-		report_set_note(&item, mcp_result_error_advice(call));
+		declared_note_error(&item, mcp_result_error_advice(call));
 	run_report_add(report_of(call->session), &item);
 }
 

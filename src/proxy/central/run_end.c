@@ -141,13 +141,15 @@ static void on_reviewed(struct store_command *command)
 	review_next(it);
 }
 
-static struct str advise_on_unknown(struct ending *it, const struct store_operation *write)
+static void advise_on_unknown(struct ending *it, const struct store_operation *write,
+			      struct report_item *line)
 {
-	return record_is_left_to_client(write, operation_action(it->generation->settings, write))
-		       ? STR(TOOL_ERROR_ADVICE)
-		       : declared_error_advice(&write->answer,
-					       str_equal(write->method, STR(TOOL_CALL_METHOD)),
-					       &it->mem);
+	bool is_tool = str_equal(write->method, STR(TOOL_CALL_METHOD));
+
+	if (record_is_left_to_client(write, operation_action(it->generation->settings, write)))
+		report_set_note(line, STR(TOOL_ERROR_ADVICE));
+	else
+		declared_note_error(line, declared_error_advice(&write->answer, is_tool, &it->mem));
 }
 
 static void describe_next(struct store_command *command)
@@ -161,7 +163,7 @@ static void describe_next(struct store_command *command)
 			open_write_place(it->generation->settings, &command->operation,
 					 &line->place);
 		if (command->result == 0 && line->kind == REPORT_UNKNOWN)
-			report_set_note(line, advise_on_unknown(it, &command->operation));
+			advise_on_unknown(it, &command->operation, line);
 		run_report_add(&it->tally.report, line);
 	}
 	if (it->described < it->stored_count) {
