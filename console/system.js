@@ -194,11 +194,7 @@ function published(status) {
 }
 
 /* The log's own names stay as they are, for verifiers and filters. */
-function eventName(name, entry) {
-	if (name !== 'refused')
-		return name;
-	return entry.note?.startsWith('held by the repeat rule') ? 'possible repeat' : 'rejected';
-}
+const eventName = (name) => (name === 'refused' ? 'rejected' : name);
 
 function entryRow(entry) {
 	const move = entry.to ? [h('span', {class: 'quiet'}, `${stateName(entry.from ?? 'new')} → `), stateName(entry.to)] : '';
@@ -206,7 +202,7 @@ function entryRow(entry) {
 	if (!entry.readable)
 		return h('tr', null, h('td', null, entry.seq), h('td', null, moment(entry.time)), h('td', {colspan: 5, class: 'quiet'}, `${entry.type}: decryption key unavailable`));
 	return h('tr', null, h('td', null, entry.seq), h('td', null, h('time', {datetime: entry.time, title: entry.time}, moment(entry.time).split(' ').map((part) => [h('span', {class: 'updated'}, part), ' ']))),
-		h('td', {class: 'what'}, (entry.events ?? [entry.event ?? entry.type]).map((name) => [h('b', {title: 'Logged as ' + name}, said(eventName(name, entry))), ' '])),
+		h('td', {class: 'what'}, (entry.events ?? [entry.event ?? entry.type]).map((name) => [h('b', {title: 'Logged as ' + name}, said(eventName(name))), ' '])),
 		h('td', null, entry.operation ? operationLink(entry.operation) : said(entry.subject ?? '')),
 		h('td', null, move), h('td', {class: 'what'}, said([...new Set([entry.by, entry.agent])].filter(Boolean).join(' · '))),
 		h('td', {class: 'wide'}, said(entry.reason ?? entry.note ?? entry.why ?? entry.action ?? '')));

@@ -231,7 +231,7 @@ struct store_replacement {
 
 /*
  * STORE_SETTLE and STORE_MOVE. In: operation.id and .epoch, and .account unless any will do. The
- * reference, resource, reason and decided_by replace the stored ones where given; a settlement
+ * reference, resource, reason and decider replace the stored ones where given; a settlement
  * that does not queue the operation again always replaces the last two. A settlement that also has
  * the claim's fields spares the audit log a read. It ends attempt `attempt_number` (0: none) with
  * attempt.outcome; a move records `attempt` unless its outcome is 0.

@@ -4,12 +4,6 @@
 
 #include "store/record.h"
 
-/* Starts the note of an attempt that the repeat rule held. It is stored, so it never changes. */
-#define ATTEMPT_HELD_NOTE "held by the repeat rule: "
-
-/* Likewise, the whole note of a version 2 replay that had no response to give. */
-#define ATTEMPT_NO_RESPONSE_NOTE "rejected with response-not-retained"
-
 enum {
 	STORE_DUPLICATE_STEPS = 8, /* identical operations examined before one, and after it */
 	STORE_HELD_BYTES_MAX = 128 * 1024, /* of the held requests that one operation keeps */
@@ -31,8 +25,7 @@ static inline bool attempt_is_held(const struct store_attempt *attempt)
 {
 	if (attempt->by != ACTOR_CALLER || attempt->sends)
 		return false;
-	return attempt->outcome == OUTCOME_UNKNOWN ||
-	       str_starts_with(attempt->note, STR(ATTEMPT_HELD_NOTE));
+	return attempt->outcome == OUTCOME_UNKNOWN || attempt->note_code == NOTE_CODE_HELD;
 }
 
 static inline bool outcome_is_replay(enum outcome outcome)
@@ -52,7 +45,7 @@ static inline bool attempt_is_refused(const struct store_attempt *attempt)
 	if (attempt->by != ACTOR_CALLER || attempt->sends || attempt_is_held(attempt))
 		return false;
 	return OUTCOMES_REFUSED >> attempt->outcome & 1 ||
-	       str_equal(attempt->note, STR(ATTEMPT_NO_RESPONSE_NOTE));
+	       attempt->note_code == NOTE_CODE_NO_RESPONSE;
 }
 
 /* How one operation was repeated. */
@@ -70,7 +63,7 @@ struct store_repeats {
 	uint32_t refused;
 	struct store_refusal {
 		enum outcome outcome;
-		struct str note;
+		struct str problem, differs_in; /* see struct store_attempt */
 		uint32_t count;
 		int64_t at_ms; /* of the newest */
 	} * refusals;

@@ -44,6 +44,9 @@ static void pack_attempt(char **at, const struct store_attempt *attempt,
 	out_copy->client = pack(at, attempt->client);
 	out_copy->token = pack(at, attempt->token);
 	out_copy->note = pack(at, attempt->note);
+	out_copy->problem = pack(at, attempt->problem);
+	out_copy->differs_in = pack(at, attempt->differs_in);
+	out_copy->error_line = pack(at, attempt->error_line);
 }
 
 static void submit_copy(struct store *store, enum store_kind kind,
@@ -52,6 +55,7 @@ static void submit_copy(struct store *store, enum store_kind kind,
 {
 	size_t text = attempt->agent.len + attempt->credential.len + attempt->task.len +
 		      attempt->step.len + attempt->request_id.len + attempt->note.len +
+		      attempt->problem.len + attempt->differs_in.len + attempt->error_line.len +
 		      attempt->trace.len + attempt->run.len + attempt->client.len +
 		      attempt->token.len + operation->account.len + operation->token.len +
 		      operation->action.len + operation->method.len + operation->path.len;

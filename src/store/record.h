@@ -87,6 +87,17 @@ enum reason_code {
 	REASON_REPLACED = 2,	 /* another request has taken an unsent write's place */
 	REASON_LAPSED = 3,	 /* it was found absent after its key had lapsed */
 	REASON_OTHER_AMOUNT = 4, /* the lookup found its business key with another amount */
+	REASON_TIMEOUT = 5, /* the upstream's `timeout` passed before its response was complete */
+};
+
+/* Who decided an operation's state. The numbers are stored; they never change. */
+enum decider {
+	DECIDER_NONE = 0, /* the upstream's response did, or it is undecided */
+	DECIDER_GATEWAY = 1,
+	DECIDER_PROBE = 2,
+	DECIDER_JOB = 3,
+	DECIDER_CLIENT = 4,
+	DECIDER_OPERATOR = 5, /* or an approver */
 };
 
 enum { RETRY_AFTER_LIMIT_S = 3600 };
@@ -134,7 +145,8 @@ struct store_operation {
 	struct str reference;  /* what the service calls the effect; or empty */
 	struct str resource;   /* the URL or path of what it made; or empty */
 	struct str reason;     /* why it was resolved, cancelled or failed by the gate; or empty */
-	struct str decided_by; /* who resolved or cancelled it; or empty */
+	struct str decided_by; /* the decider's name, only to be shown; or empty */
+	enum decider decider;  /* in: an operator is given by name instead, in decided_by */
 
 	/* These belong to `reason`, and are replaced with it. */
 	enum reason_code reason_code;
@@ -270,6 +282,21 @@ static inline void record_set_reason(struct store_operation *record, enum reason
 	record->probe_doubt = STR("");
 }
 
+/* For any decider but an operator, who has a name of their own. */
+static inline void record_set_decider(struct store_operation *record, enum decider decider)
+{
+	static const char *const names[] = {"", "gate", "probe", "job", "caller", "operator"};
+
+	record->decider = decider;
+	record->decided_by = str_from(names[decider]);
+}
+
+static inline void record_set_operator(struct store_operation *record, struct str name)
+{
+	record->decider = DECIDER_OPERATOR;
+	record->decided_by = name;
+}
+
 /* Is its stored response the one that left it unknown? A job's is the one that accepted it. */
 static inline bool record_is_doubted(const struct store_operation *record)
 {
@@ -308,6 +335,15 @@ enum store_actor {
 /* As it is told, in answers and in the audit log: "caller", …; "?" for a number that is none. */
 const char *store_actor_name(enum store_actor actor);
 
+/* What decisions need to know of an attempt's note. The numbers are stored; they never change. */
+enum note_code {
+	NOTE_CODE_OTHER = 0,
+	NOTE_CODE_HELD = 1,	    /* by the repeat rule of version 1 */
+	NOTE_CODE_NO_RESPONSE = 2,  /* it was a replay, but no response was stored */
+	NOTE_CODE_DIFFERS = 3,	    /* it had the business key, and other values in `differs_in` */
+	NOTE_CODE_OTHER_CALLER = 4, /* only operators see the attempt */
+};
+
 /* One request that carried the token, or one thing that the gate or an operator did. */
 struct store_attempt {
 	int64_t at_ms;	       /* never before the operation's creation: the store sees to it */
@@ -324,6 +360,12 @@ struct store_attempt {
 	enum store_actor by;
 	bool sends;	 /* it began an upstream attempt; implied where it begins without outcome */
 	struct str note; /* what was learned, or why; or empty */
+
+	/* The facts of `note`. A first attempt has none. */
+	enum note_code note_code;
+	struct str problem;    /* the slug of the problem that rejected it; or empty */
+	struct str differs_in; /* names of fields; or empty */
+	struct str error_line; /* a probe command's last on stderr, for operators only; or empty */
 };
 
 /* Bit N is set if an attempt that `sends` and has outcome N reached the upstream, or may have. */

@@ -29,8 +29,8 @@ ACTIONS = {
 }
 SAME_ROWS = {'operation', 'tombstone', 'alias', 'rule', 'lock', 'line', 'budget', 'request', 'approval', 'known',
              'notice', 'preview', 'term', 'document', 'audit_epoch'}
-CONVERTED = {'secret', 'counter', 'answer', 'attempt', 'token', 'token_run', 'audit', 'audit_tip', 'search_block',
-             'search_account', 'search_hint'}
+CONVERTED = {'secret', 'counter', 'answer', 'attempt', 'attempt_fact', 'token', 'token_run', 'audit', 'audit_tip',
+             'search_block', 'search_account', 'search_hint'}
 
 
 def arguments(cluster, old):

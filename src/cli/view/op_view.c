@@ -766,8 +766,7 @@ void op_view_show(const struct json_value *operation, struct str options, struct
 	preview_view_request(operation, mem, out);
 	append_time_line(operation, mem, out);
 	preview_view_held(operation, options, mem, out);
-	if (op_is(operation, "state", "unknown") &&
-	    str_ends_with(op_member_text(operation, "reason", mem), STR(" in time")))
+	if (op_member(operation, "timed_out"))
 		buf_printf(out, "\nIf such writes need longer, raise the upstream's `timeout`.\n");
 	pending_view(operation, options, out);
 	append_reference_warning(operation, options, mem, out);

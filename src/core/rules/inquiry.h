@@ -76,14 +76,6 @@ struct inquiry_result {
 struct inquiry_result inquiry_judge(const struct rule_inquiry *inquiry,
 				    const struct inquiry_input *input, struct arena *mem);
 
-/* Starts the end of a reason that only operators may see. It is stored, so it never changes. */
-#define INQUIRY_STDERR " Its last error line: "
-
-static inline struct str inquiry_public_reason(struct str why)
-{
-	return str_of(why.at, str_index(why, STR(INQUIRY_STDERR)));
-}
-
 /* The list that found_at is an index of, and its pointer; NULL if there is none in `body`. */
 const struct json_value *inquiry_hit_list(const struct rule_inquiry *inquiry,
 					  const struct json_value *body, struct str *out_pointer);

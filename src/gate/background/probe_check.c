@@ -126,7 +126,7 @@ static void asked(struct ask *ask)
 			ask->verdict == INQUIRY_FOUND && response_shows_failure(&ask->facts),
 		.counts_from_ms = counts_from_ms,
 	};
-	finish(check, ask->why);
+	finish(check, ask_with_error_line(ask, ask->why));
 }
 
 /* NULL and *out_target, or why the probe cannot run. */

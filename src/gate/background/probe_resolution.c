@@ -73,7 +73,7 @@ static const char *reason_of(const struct trial *trial)
 		return "the operation has changed or the gateway is unavailable; check it with op "
 		       "show";
 	if (trial->why)
-		return trial->why;
+		return ask_with_error_line(&trial->ask, trial->why);
 	if (!trial->policy.settings)
 		return "its upstream or action is not declared; for a write of run or mcp, start "
 		       "that command again with the same options";

@@ -394,6 +394,7 @@ struct store_command *trial_command(struct trial *trial, enum store_kind kind, s
 				.delivered = -1,
 				.by = ACTOR_RECONCILER,
 				.note = str_from(trial->why),
+				.error_line = trial->why ? trial->ask.error_line : STR(""),
 			},
 	};
 	if (kind == STORE_MOVE)
@@ -443,7 +444,7 @@ static void move_found(struct trial *trial)
 	command->move.event = trial->ask.facts.has_failed ? EVENT_FOUND_FAILED : EVENT_FOUND_DONE;
 	ask_settlement(&trial->ask, trial->found.operation.account, command);
 	command->operation.reason = str_from(trial->ask.why);
-	command->operation.decided_by = STR("probe");
+	command->operation.decider = DECIDER_PROBE;
 	trial_submit(trial);
 }
 
@@ -456,7 +457,7 @@ static void move_absent(struct trial *trial)
 	command = trial_command(trial, STORE_MOVE, trial_moved);
 	command->move.event = EVENT_FOUND_NOT_DONE;
 	command->operation.reason = str_from(trial->ask.why);
-	command->operation.decided_by = STR("probe");
+	command->operation.decider = DECIDER_PROBE;
 	command->move.schedule.next_ms = background_wall_ms(trial->background);
 	trial_add_stop(trial, command);
 	trial_submit(trial);
@@ -614,7 +615,7 @@ static void judge(struct trial *trial)
 static struct str settled_doubt(const struct trial *trial)
 {
 	const struct next_facts facts = facts_of(trial);
-	struct str why = inquiry_public_reason(str_from(trial->ask.why));
+	struct str why = str_from(trial->ask.why);
 
 	if (!trial->asked_ms || trial->ask.verdict != INQUIRY_DOUBT || trial->ask.had_no_turn ||
 	    trial->throttled_ms || trial->found.operation.job.accepted_ms ||
@@ -658,7 +659,7 @@ static void log_try(const struct trial *trial)
 	log_text(&line, "outcome", outcome_name(trial->outcome));
 	log_int(&line, "tries", (int64_t)trial->found.operation.tries + 1);
 	if (trial->why)
-		log_str(&line, "why", inquiry_public_reason(str_from(trial->why)));
+		log_text(&line, "why", trial->why);
 	if (trial->errand.upstream_us)
 		log_int(&line, "upstream_us", trial->errand.upstream_us);
 	if (call_error(&trial->ask.call))

@@ -40,7 +40,7 @@ static void poll_again(struct trial *trial, int64_t next_ms, const char *failure
 	command->postpone.next_ms = next_ms;
 	if (operation->is_version_2 && record_is_running_job(operation)) {
 		command->poll = failure ? POLL_FAILED : POLL_ANSWERED;
-		command->operation.reason = inquiry_public_reason(str_from(failure));
+		command->operation.reason = str_from(failure);
 	}
 	trial_submit(trial);
 }
@@ -110,7 +110,7 @@ static void end_job(struct trial *trial)
 	if (operation->job.accepted_ms || response_shows_failure(facts))
 		command->move.answer = (struct store_answer){0};
 	command->operation.reason = str_from(trial->why);
-	command->operation.decided_by = STR("job");
+	command->operation.decider = DECIDER_JOB;
 	trial_submit(trial);
 }
 

@@ -326,7 +326,7 @@ static void cancel(struct status_query *query)
 				.id = query->id,
 				.account = query->caller.account,
 				.reason = STR("cancelled by the client"),
-				.decided_by = STR("caller"),
+				.decider = DECIDER_CLIENT,
 			},
 	};
 	ask(query, cancelled);

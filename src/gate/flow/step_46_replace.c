@@ -55,7 +55,7 @@ static enum step cancel(struct request *request)
 				.account = there.account,
 				.reason = reason_of(request),
 				.reason_code = code_of(request),
-				.decided_by = STR("gate"),
+				.decider = DECIDER_GATEWAY,
 			},
 	};
 	return request_ask(request);
@@ -80,7 +80,7 @@ enum step step_replace_finish(struct request *request)
 		return request_problem(request, PROBLEM_STORE_UNAVAILABLE, NULL);
 	/* An operator's or client's cancellation came first, and a replacement would undo it. */
 	if (request->command.result == STORE_LOST &&
-	    !str_equal(request->command.operation.decided_by, STR("gate")))
+	    request->command.operation.decider != DECIDER_GATEWAY)
 		request->replaces = (struct operation_id){0};
 	waiting_call(&request->worker->gate->waiting, &request->command.operation.id);
 	return STEP_CLAIM;

@@ -10,8 +10,6 @@
 #include "gate/flow/declared/declared.h"
 #include "gate/flow/recognise.h"
 #include "gate/flow/request.h"
-#include "gate/view/attempt_note.h"
-
 static void amend_attempt(struct request *request)
 {
 	const struct store_amendment amendment = {
@@ -57,18 +55,25 @@ static void note_verdict(struct request *request, struct store_attempt *attempt)
 	struct store_attempt foreign = {
 		.at_ms = attempt->at_ms, .outcome = OUTCOME_REFUSED, .delivered = -1};
 
-	if (relied_on_may_differ(request))
-		attempt->note = arena_printf(request->mem, NOTE_TOLERATED "%.*s",
+	attempt->problem = foreign.problem = str_from(slug);
+	if (relied_on_may_differ(request)) {
+		attempt->note = arena_printf(request->mem, "may_differ covered %.*s",
 					     STR_ARG(str_cut(decided->tolerated, NAMES_MAX)));
-	else if (problem == PROBLEM_REQUEST_DIFFERS && decided->verdict == RETRY_DIFFERS)
-		attempt->note = arena_printf(request->mem, NOTE_DIFFERS "%.*s",
-					     STR_ARG(str_cut(decided->differing, NAMES_MAX)));
-	else if (problem)
-		attempt->note = arena_printf(request->mem, NOTE_REFUSED "%s", slug);
+	} else if (problem == PROBLEM_REQUEST_DIFFERS && decided->verdict == RETRY_DIFFERS) {
+		attempt->note_code = NOTE_CODE_DIFFERS;
+		attempt->differs_in = str_cut(decided->differing, NAMES_MAX);
+		attempt->note = arena_printf(request->mem, "rejected with %s: %.*s", slug,
+					     STR_ARG(attempt->differs_in));
+	} else if (problem) {
+		attempt->note = arena_printf(request->mem, "rejected with %s", slug);
+	}
+	if (problem == PROBLEM_RESPONSE_NOT_RETAINED)
+		attempt->note_code = NOTE_CODE_NO_RESPONSE;
 	if (request->result.has_operation ||
 	    (decided->verdict != RETRY_OTHER_CALLER && decided->verdict != RETRY_BLOCKED))
 		return;
-	foreign.note = arena_printf(request->mem, NOTE_FOREIGN "%s", slug);
+	foreign.note_code = NOTE_CODE_OTHER_CALLER;
+	foreign.note = arena_printf(request->mem, "another caller was rejected with %s", slug);
 	store_note(request->worker->gate->store, &decided->write, &foreign);
 }
 

@@ -386,9 +386,8 @@ static enum advice advice_after_end(const struct store_operation *write)
 	if (write->state == STATE_FAILED && write->write_count)
 		return ADVICE_QUERY; /* a new key would repeat its HTTP writes */
 	/* Without a probe's or an operator's decision, such a status proves nothing. */
-	return outcome_is_inconclusive(write->answer.status) && !write->decided_by.len
-		       ? ADVICE_HUMAN
-		       : ADVICE_NEW_KEY;
+	return outcome_is_inconclusive(write->answer.status) && !write->decider ? ADVICE_HUMAN
+										: ADVICE_NEW_KEY;
 }
 
 static enum advice advice_of(const struct next_facts *facts, enum next_step step)
@@ -467,8 +466,7 @@ static enum next_stall stall_of(const struct next_facts *facts, const struct nex
 		return STALL_NO_PROGRESS;
 	if (write->is_dispatched)
 		return STALL_UNAUTHORIZED;
-	return str_equal(write->decided_by, STR("probe")) ? STALL_ABSENT_AFTER_RELEASE
-							  : STALL_LOCK_TAKEN;
+	return write->decider == DECIDER_PROBE ? STALL_ABSENT_AFTER_RELEASE : STALL_LOCK_TAKEN;
 }
 
 static unsigned remedies_of(const struct next_facts *facts)

@@ -2,7 +2,6 @@
 #include "gate/report/open_writes.h"
 
 #include "core/path_mask.h"
-#include "core/rules/inquiry.h"
 #include "gate/background/pending_sends.h"
 #include "gate/flow/declared/promise.h"
 #include "gate/project.h"
@@ -195,7 +194,7 @@ static void note_last_probe(const struct store_command *find, struct report_item
 
 	for (size_t i = find->find.attempt_count; i-- > 0;) {
 		const struct store_attempt *attempt = &find->find.attempts[i];
-		struct str why = inquiry_public_reason(attempt->note);
+		struct str why = attempt->note;
 
 		if (attempt->by == ACTOR_RECONCILER && why.len) {
 			why.len -= str_ends_with(why, STR("."));

@@ -483,6 +483,16 @@ void ask_start(struct generation *generation, struct ask *ask)
 	ask->transport->ask(ask);
 }
 
+const char *ask_with_error_line(const struct ask *ask, const char *why)
+{
+	struct str text = {0};
+
+	if (why && ask->error_line.len)
+		text = arena_printf(ask->mem, "%s" ASK_ERROR_LINE "%.*s", why,
+				    STR_ARG(ask->error_line));
+	return text.at ? text.at : why;
+}
+
 void ask_break_off(struct ask *ask)
 {
 	ask->is_broken_off = true;

@@ -23,6 +23,8 @@ enum { ASK_ANSWER_MAX = 1024 * 1024, ASK_PAGE_MAX = 4 * 1024 * 1024 /* of a scan
 /* The reason of an operation that a look-up found done. */
 #define ASK_THERE_ALREADY "the resource already existed (lookup)"
 
+#define ASK_ERROR_LINE " Its last error line: "
+
 /* Which request of an HTTP probe or lookup is in flight: see ask_http.c. */
 enum ask_round { ASK_FIRST, ASK_AFTER_ABSENCE, ASK_AFTER_REJECTION };
 
@@ -49,6 +51,7 @@ struct ask {
 	struct str found_body;	     /* its body, also where that is too large to be kept */
 	struct response_facts facts; /* what it says */
 	const char *why;	     /* a sentence for the history; as long as `mem` */
+	struct str error_line;	     /* of an inconclusive command: its last on stderr; or empty */
 	struct str field;	     /* that made it inconclusive, in `mem`; or empty */
 	int status;		     /* of the response; 0: there was none */
 	int retry_after_s;	     /* of the response, if positive */
@@ -90,6 +93,9 @@ void ask_start(struct generation *generation, struct ask *ask);
 /* Nobody wants to know any more: `done` comes soon, in doubt unless the answer was there already.
  */
 void ask_break_off(struct ask *ask);
+
+/* `why` with ask->error_line, which only operators may see. In ask->mem. */
+const char *ask_with_error_line(const struct ask *ask, const char *why);
 
 /* Does its doubt say no more than that it was broken off? After `done`. */
 bool ask_was_broken_off(const struct ask *ask);

@@ -46,8 +46,8 @@ static void finish(struct command_run *run)
 		why = STR("The command found nothing, but the write did not carry the action's "
 			  "marker or downstream key. Resolve the operation.");
 	}
-	if (ask->verdict == INQUIRY_DOUBT && why.at && run->process.line[0])
-		why = arena_printf(ask->mem, "%s" INQUIRY_STDERR "%s", why.at, run->process.line);
+	if (ask->verdict == INQUIRY_DOUBT)
+		ask->error_line = arena_str(ask->mem, str_from(run->process.line));
 	ask->why = why.at ? why.at : ask->why;
 	ask->done(ask);
 }

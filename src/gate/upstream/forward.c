@@ -257,8 +257,10 @@ void forward_done(struct forward *forward, enum sending sending)
 {
 	loop_timer_cancel(&forward->backpressure.retry);
 	backpressure_drop_deadline(&forward->backpressure);
-	if (forward->backpressure.has_timed_out && sending != SENDING_ANSWERED)
+	if (forward->backpressure.has_timed_out && sending != SENDING_ANSWERED) {
 		forward->failure = "the upstream did not finish its response in time";
+		forward->failure_code = NET_TIMEOUT;
+	}
 	forward->sending = sending;
 	if (sending == SENDING_ANSWERED) {
 		read_answer(forward);
@@ -400,6 +402,8 @@ void forward_settlement(struct forward *forward, struct str account, struct stor
 		command->operation.reason = str_from(forward->reason);
 	if (forward->event == EVENT_LOST_SIGHT && forward->is_unconfirmed)
 		command->operation.reason_code = REASON_UNCONFIRMED;
+	else if (forward->event == EVENT_LOST_SIGHT && forward->failure_code == NET_TIMEOUT)
+		command->operation.reason_code = REASON_TIMEOUT;
 	if (forward->event == EVENT_SUCCEEDED && forward->facts.budget_id.len)
 		budget_hash(account, upstream_realm(policy_upstream(policy)),
 			    forward->facts.budget_id, &command->move.opens);

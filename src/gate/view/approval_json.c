@@ -15,7 +15,6 @@
 #include "core/rules/mask.h"
 #include "core/rules/tool_call.h"
 #include "gate/project.h"
-#include "gate/view/attempt_note.h"
 #include "gate/view/difference.h"
 #include "gate/view/marker_json.h"
 #include "gate/view/operation_json.h"
@@ -555,16 +554,13 @@ static void write_different_request(struct json_writer *json, const struct store
 {
 	for (size_t i = found->attempt_count; i-- > 0;) {
 		const struct store_attempt *attempt = &found->attempts[i];
-		struct str note = str_equal(attempt->note, STR(NOTE_OTHER_FIELDS))
-					  ? STR(NOTE_DIFFERS "fields outside its business key")
-					  : attempt->note;
 
-		if (attempt->by != ACTOR_CALLER || !str_starts_with(note, STR(NOTE_DIFFERS)))
+		if (attempt->note_code != NOTE_CODE_DIFFERS)
 			continue;
 		json_name(json, "different_request");
 		json_open_object(json);
 		json_put_time(json, "at", attempt->at_ms);
-		json_pair(json, "differs_in", str_from_index(note, strlen(NOTE_DIFFERS)));
+		json_pair(json, "differs_in", attempt->differs_in);
 		json_close_object(json);
 		return;
 	}

@@ -9,6 +9,7 @@
 #include "gate/policy.h"
 #include "gate/profile_key.h"
 #include "gate/project.h"
+#include "gate/upstream/ask.h"
 #include "gate/view/approval_json.h"
 #include "gate/view/handling.h"
 #include "gate/view/marker_json.h"
@@ -18,8 +19,6 @@
 
 #include "base/err.h"
 #include "core/path_mask.h"
-#include "core/rules/inquiry.h"
-#include "gate/view/attempt_note.h"
 #include "gate/view/summary.h"
 
 #include <stdio.h>
@@ -106,6 +105,17 @@ static enum outcome shown_outcome(const struct store_attempt *attempt)
 	return attempt->outcome ? attempt->outcome : OUTCOME_RUNNING;
 }
 
+static void write_note(struct json_writer *json, struct str note, struct str error_line)
+{
+	struct buf text;
+
+	buf_init(&text, INT32_MAX);
+	if (error_line.len)
+		buf_printf(&text, "%.*s" ASK_ERROR_LINE "%.*s", STR_ARG(note), STR_ARG(error_line));
+	json_put_text(json, "note", text.len && !text.is_spoiled ? buf_str(&text) : note);
+	buf_fini(&text);
+}
+
 /* `delivered` is true or false where that is known; null says that no failure is. */
 static void write_attempt(struct json_writer *json, const struct store_attempt *attempt,
 			  bool is_first, bool is_for_caller)
@@ -128,7 +138,8 @@ static void write_attempt(struct json_writer *json, const struct store_attempt *
 	if (!is_for_caller && !is_first && attempt_is_refused(attempt)) {
 		json_name(json, "refused");
 		json_boolean(json, true);
-		refusal_cause_json(json, attempt->note);
+		json_put_text(json, "problem", attempt->problem);
+		json_put_text(json, "differs_in", attempt->differs_in);
 	}
 	json_put_text(json, "task", attempt->task);
 	json_put_text(json, "step", attempt->step);
@@ -144,8 +155,7 @@ static void write_attempt(struct json_writer *json, const struct store_attempt *
 		json_null(json);
 	else
 		json_boolean(json, attempt->delivered > 0);
-	json_put_text(json, "note",
-		      is_for_caller ? inquiry_public_reason(attempt->note) : attempt->note);
+	write_note(json, attempt->note, is_for_caller ? STR("") : attempt->error_line);
 	json_close_object(json);
 }
 
@@ -272,6 +282,11 @@ static void write_state(struct json_writer *json, const struct store_operation *
 		resource = path_mask(resource, &room);
 	json_put_text(json, "resource", resource);
 	write_reason(json, operation);
+	if (!is_for_caller && operation->state == STATE_UNKNOWN &&
+	    operation->reason_code == REASON_TIMEOUT) {
+		json_name(json, "timed_out");
+		json_boolean(json, true);
+	}
 	json_put_text(json, "decided_by", operation->decided_by);
 	json_name(json, "attempt_count");
 	json_integer(json, operation->attempts);
@@ -367,7 +382,7 @@ static void write_attempts(struct json_writer *json, const struct telling *telli
 	json_open_array(json);
 	for (size_t i = 0; i < telling->attempt_count; i++) {
 		if (!telling->is_for_caller ||
-		    !str_starts_with(telling->attempts[i].note, STR(NOTE_FOREIGN)))
+		    telling->attempts[i].note_code != NOTE_CODE_OTHER_CALLER)
 			write_attempt(json, &telling->attempts[i], i == 0, telling->is_for_caller);
 	}
 	json_close_array(json);

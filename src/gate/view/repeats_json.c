@@ -1,8 +1,6 @@
 /* Writes an operation's replays, refusals and duplicates (see repeats_json.h). */
 #include "gate/view/repeats_json.h"
 
-#include "gate/view/attempt_note.h"
-
 static void write_task_requests(struct json_writer *json, const struct store_repeats *repeats)
 {
 	json_name(json, "task_requests");
@@ -17,14 +15,6 @@ static void write_task_requests(struct json_writer *json, const struct store_rep
 	json_close_array(json);
 }
 
-void refusal_cause_json(struct json_writer *json, struct str note)
-{
-	struct str cause = str_after(note, STR(NOTE_REFUSED));
-
-	json_put_text(json, "problem", str_of(cause.at, str_find(cause, ':')));
-	json_put_text(json, "differs_in", str_after(note, STR(NOTE_DIFFERS)));
-}
-
 static void write_refusals(struct json_writer *json, const struct store_repeats *repeats)
 {
 	json_name(json, "refusals");
@@ -34,7 +24,8 @@ static void write_refusals(struct json_writer *json, const struct store_repeats 
 
 		json_open_object(json);
 		json_pair(json, "outcome", str_from(outcome_name(refusal->outcome)));
-		refusal_cause_json(json, refusal->note);
+		json_put_text(json, "problem", refusal->problem);
+		json_put_text(json, "differs_in", refusal->differs_in);
 		json_name(json, "count");
 		json_integer(json, refusal->count);
 		json_put_time(json, "at", refusal->at_ms);

@@ -7,7 +7,4 @@
 
 void repeats_members_json(struct json_writer *json, const struct store_repeats *repeats);
 
-/* The members "problem" and "differs_in", from the note of a refused attempt. */
-void refusal_cause_json(struct json_writer *json, struct str note);
-
 #endif

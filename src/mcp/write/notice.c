@@ -58,8 +58,7 @@ bool mcp_notice_is_for_model(const struct mcp_call *call)
 static int64_t age_ms(const struct request *request)
 {
 	const struct store_operation *write = &request->command.operation;
-	int64_t made_ms =
-		write->decided_by.len && write->sent_ms ? write->sent_ms : write->updated_ms;
+	int64_t made_ms = write->decider && write->sent_ms ? write->sent_ms : write->updated_ms;
 
 	return MAX(env_wall_ms(request->loop->env) - made_ms, 0);
 }

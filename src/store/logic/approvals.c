@@ -168,12 +168,12 @@ void approval_say_end(const struct store_approval *approval, const struct store_
 				  command->consent.why.len
 					  ? command->consent.why
 					  : STR("the approval request was denied"));
-		record->decided_by = command->consent.by;
+		record_set_operator(record, command->consent.by);
 		return;
 	}
 	record_set_reason(record, REASON_OTHER,
 			  STR("the approval request expired without approval"));
-	record->decided_by = STR("gate");
+	record_set_decider(record, DECIDER_GATEWAY);
 }
 
 enum notice_event approval_notice(const struct store_approval *approval)

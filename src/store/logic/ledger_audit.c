@@ -31,7 +31,6 @@
 #include "audit/format/summary_commitment.h"
 #include "base/err.h"
 #include "core/path_mask.h"
-#include "core/rules/inquiry.h"
 #include "store/protection.h"
 #include "json/json.h"
 
@@ -169,7 +168,7 @@ static void tell_attempt(struct teller *teller, const struct store_attempt *atte
 	tell_text(teller, "run", attempt->run);
 	tell_text(teller, "client", attempt->client);
 	tell_text(teller, "request_token", attempt->token);
-	tell_text(teller, "note", inquiry_public_reason(attempt->note));
+	tell_text(teller, "note", attempt->note);
 }
 
 static void tell_answer(struct teller *teller, const struct store_answer *answer)

@@ -299,7 +299,7 @@ static int cancel_outdated(struct ledger *ledger, struct store_command *command,
 	record->expires_ms = time_add(now_ms, rule->plain_ms);
 	record->due_ms = 0;
 	record_set_reason(record, REASON_OTHER, str_from(reason));
-	record->decided_by = STR("gate");
+	record_set_decider(record, DECIDER_GATEWAY);
 	command->take.cancelled[command->take.cancelled_count++] = record->id;
 	r = record->is_version_2 ? unfinished_mark(ledger, command, record, rule) : 0;
 	if (r == 0)

@@ -43,7 +43,8 @@ static int add_refusal(const struct store_attempt *attempt, struct arena *mem,
 	for (size_t i = 0; i < repeats->refusal_count; i++) {
 		refusal = &repeats->refusals[i];
 		if (refusal->outcome == attempt->outcome &&
-		    str_equal(refusal->note, attempt->note)) {
+		    str_equal(refusal->problem, attempt->problem) &&
+		    str_equal(refusal->differs_in, attempt->differs_in)) {
 			refusal->count++;
 			return 0;
 		}
@@ -51,9 +52,9 @@ static int add_refusal(const struct store_attempt *attempt, struct arena *mem,
 	if (repeats->refusal_count == STORE_REFUSALS_MAX)
 		return 0;
 	refusal = &repeats->refusals[repeats->refusal_count++];
-	*refusal = (struct store_refusal){attempt->outcome, arena_str(mem, attempt->note), 1,
-					  attempt->at_ms};
-	return refusal->note.at ? 0 : FAIL_MEMORY;
+	*refusal = (struct store_refusal){attempt->outcome, arena_str(mem, attempt->problem),
+					  arena_str(mem, attempt->differs_in), 1, attempt->at_ms};
+	return refusal->problem.at && refusal->differs_in.at ? 0 : FAIL_MEMORY;
 }
 
 static int count_retries(struct ledger *ledger, const struct store_command *command,

@@ -178,7 +178,7 @@ static int cancel_abandoned(struct ledger *ledger, int64_t op, int64_t now_ms, s
 	record->state = STATE_CANCELLED;
 	record_set_reason(record, REASON_OTHER,
 			  STR("its client did not retry it within its retention"));
-	record->decided_by = STR("gate");
+	record_set_decider(record, DECIDER_GATEWAY);
 	ledger->counts[STATE_QUEUED]--;
 	r = ledger_follow(ledger, &rule, &step, &cancel);
 	if (r == 0)

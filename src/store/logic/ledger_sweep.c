@@ -19,7 +19,7 @@ static int interrupt(struct ledger *ledger, struct store_operation *record)
 	record->updated_ms = ledger->now_ms;
 	if (!record_is_unconfirmed(record))
 		record_set_reason(record, REASON_OTHER, str_from(stopped_reason));
-	record->decided_by = STR("");
+	record_set_decider(record, DECIDER_NONE);
 	record->tries = 0;
 	record->due_ms = rule.probe.bytes.len || rule.flags & RULE_REQUEST ? ledger->now_ms : 0;
 	ledger->counts[STATE_RUNNING]--;

@@ -86,14 +86,13 @@ bool record_is_stoppable(const struct store_operation *record)
 /* Only an operator's verdict clears was_uncertain, and a response names nobody who decided. */
 bool record_is_forbidden(const struct store_operation *record)
 {
-	return record->state == STATE_FAILED && record->decided_by.len && !record->was_uncertain &&
-	       !str_equal(record->decided_by, STR("job")) &&
-	       !str_equal(record->decided_by, STR("gate"));
+	return record->state == STATE_FAILED && record->decider && !record->was_uncertain &&
+	       record->decider != DECIDER_JOB && record->decider != DECIDER_GATEWAY;
 }
 
 bool record_is_refusal(const struct store_operation *record)
 {
-	return record->state == STATE_FAILED && !record->decided_by.len && !record->was_uncertain &&
+	return record->state == STATE_FAILED && !record->decider && !record->was_uncertain &&
 	       !record->is_dispatched && record->answer.status &&
 	       !outcome_is_inconclusive(record->answer.status);
 }
@@ -102,7 +101,7 @@ bool record_is_refusal(const struct store_operation *record)
 static bool may_take_effect(const struct store_operation *record)
 {
 	if (record->state == STATE_FAILED)
-		return outcome_is_inconclusive(record->answer.status) && !record->decided_by.len;
+		return outcome_is_inconclusive(record->answer.status) && !record->decider;
 	return record->state != STATE_CANCELLED && !record_is_dormant(record);
 }
 
@@ -365,14 +364,17 @@ int record_move(struct store_operation *record, const struct store_command *comm
 	}
 	if (record_says_anew(command, next)) {
 		record_set_reason(record, REASON_OTHER, STR(""));
-		record->decided_by = STR("");
+		record_set_decider(record, DECIDER_NONE);
 	}
 	if (command->kind == STORE_SETTLE && next == STATE_FAILED && !record->was_uncertain)
 		record->refusal = given->refusal;
 	replace_if_given(&record->reference, given->reference);
 	replace_if_given(&record->resource, given->resource);
 	replace_reason_if_given(record, given);
-	replace_if_given(&record->decided_by, given->decided_by);
+	if (given->decider && given->decider != DECIDER_OPERATOR)
+		record_set_decider(record, given->decider);
+	else if (given->decided_by.len)
+		record_set_operator(record, given->decided_by);
 	return 0;
 }
 

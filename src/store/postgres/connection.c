@@ -11,7 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { PARAMETERS_MAX = 64, SERVER_VERSION_MIN = 150000, UNNAMED = -1, NEXT_HOST_MS = 3000 };
+enum { PARAMETERS_MAX = 72, SERVER_VERSION_MIN = 150000, UNNAMED = -1, NEXT_HOST_MS = 3000 };
 
 /* A result that the server still owes. */
 struct pending {

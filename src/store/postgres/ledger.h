@@ -175,10 +175,11 @@ int pg_list_related(struct ledger *ledger, struct store_command *command,
 
 #define PG_ATTEMPT_NAMES                                                                           \
 	"at_ms, outcome, agent, task, step, request, delivered, credential, trace, run, client, "  \
-	"sends, actor, note"
+	"sends, actor, note, note_code, problem, differs_in, error_line"
 #define PG_ATTEMPT(a)                                                                              \
 	PG((a)->at_ms), PG((a)->outcome), PG((a)->agent), PG((a)->task), PG((a)->step),            \
 		PG((a)->request_id), PG((a)->delivered), PG((a)->credential), PG((a)->trace),      \
-		PG((a)->run), PG((a)->client), PG((a)->sends), PG((a)->by), PG((a)->note)
+		PG((a)->run), PG((a)->client), PG((a)->sends), PG((a)->by), PG((a)->note),         \
+		PG((a)->note_code), PG((a)->problem), PG((a)->differs_in), PG((a)->error_line)
 
 #endif

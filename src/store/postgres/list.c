@@ -58,18 +58,18 @@ static const char lease_notices_sql[] =
  * Clients' attempts before operation $1 and number $2; $3 limit, $4 run. The first attempt is in
  * the operation's row, and the index by run omits running operations.
  */
-#define ATTEMPTS(table, n, filter) \
-	"(SELECT op, " n " AS n, at_ms, outcome, sends, note FROM counterfoil." table \
+#define ATTEMPTS(table, n, code, filter) \
+	"(SELECT op, " n " AS n, at_ms, outcome, sends, " code " FROM counterfoil." table \
 	" t WHERE actor = 0 AND op <= $1 AND (op, " n ") < ($1, $2)" filter \
 	" ORDER BY 1 DESC, 2 DESC LIMIT $3)"
 #define OF_RUN \
 	" AND run = $4 AND run <> '' AND (task = $6 OR $6 = '') AND" \
 	" ((SELECT account FROM counterfoil.operation WHERE op = t.op LIMIT 1) = $5 OR $5 = '')"
 #define REQUESTS(filter) \
-	"SELECT a.op, random, n, at_ms, outcome, state, sends, note FROM (" \
-	ATTEMPTS("operation", "1", " AND state <> 3" filter) " UNION ALL " \
-	ATTEMPTS("operation", "1", " AND state = 3" filter) " UNION ALL " \
-	ATTEMPTS("attempt", "n", filter) ") a," \
+	"SELECT a.op, random, n, at_ms, outcome, state, sends, note_code FROM (" \
+	ATTEMPTS("operation", "1", "0 AS note_code", " AND state <> 3" filter) " UNION ALL " \
+	ATTEMPTS("operation", "1", "0", " AND state = 3" filter) " UNION ALL " \
+	ATTEMPTS("attempt", "n", "note_code", filter) ") a," \
 	" LATERAL (SELECT random, state FROM counterfoil.operation WHERE op = a.op LIMIT 1) o" \
 	" ORDER BY a.op DESC, n DESC LIMIT $3"
 /* clang-format on */
@@ -422,7 +422,7 @@ static int list_requests(struct pg_connection *db, struct store_requests *reques
 		r = pg_read(db->rows, i, NULL,
 			    PG_VALUES(PG_ID(row->id), PG(row->number), PG(row->at_ms),
 				      PG(attempt.outcome), PG(row->state), PG(attempt.sends),
-				      PG(attempt.note)));
+				      PG(attempt.note_code)));
 		row->outcome = attempt.outcome;
 		row->is_held = attempt_is_held(&attempt);
 		row->is_refused = attempt_is_refused(&attempt);

@@ -31,7 +31,7 @@ enum { LOCKS_MAX = 2560 }; /* per transaction: the server's lock table is shared
 /* What a purge reads of an operation, in the order of tables.c. */
 static const char purge_sql[] =
 	"SELECT op, random, account, token, fingerprint, origin_flags, origin, state, epoch,"
-	" decided_by, uncertain, attempts, outcome, sends, status, digest, overflow_bytes"
+	" decider, uncertain, attempts, outcome, sends, status, digest, overflow_bytes"
 	" FROM counterfoil.operation WHERE op = ANY($1)";
 
 static bool is_partial(const struct pg_cached_table *table)

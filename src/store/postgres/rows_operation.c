@@ -304,7 +304,8 @@ static int attempt_insert(struct ledger *ledger, int64_t op, uint32_t n,
 	}
 	return pg_write(ledger,
 			"INSERT INTO counterfoil.attempt (op, n, " PG_ATTEMPT_NAMES ") VALUES"
-			" ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16)",
+			" ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16,"
+			" $17, $18, $19, $20)",
 			PG_VALUES(PG(op), PG(n), PG_ATTEMPT(attempt)));
 }
 

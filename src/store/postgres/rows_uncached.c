@@ -183,7 +183,7 @@ static int operation_erase(struct ledger *ledger, int64_t op, struct stored_text
 		" probes AS (UPDATE counterfoil.rule SET probe = $2, is_sealed = $3 WHERE op = $1),"
 		" shown AS (UPDATE counterfoil.approval SET shown = '', is_sealed = 0"
 		"  WHERE op = $1),"
-		" notes AS (UPDATE counterfoil.attempt SET note = ''"
+		" notes AS (UPDATE counterfoil.attempt SET note = '', error_line = ''"
 		"  WHERE op = $1 AND actor IN ($4, $5))"
 		" UPDATE counterfoil.operation SET summary = '', is_summary_sealed = 0"
 		" WHERE op = $1",

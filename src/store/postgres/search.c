@@ -45,8 +45,7 @@ enum { REFUSED_SCAN_MAX = 1024 };
 /* attempt_is_refused() */
 #define HAS_REFUSAL \
 	"(SELECT true FROM counterfoil.attempt a WHERE a.op = o.op AND sends = 0 AND actor = 0" \
-	" AND position('" ATTEMPT_HELD_NOTE "'::bytea IN note) <> 1" \
-	" AND ($19 >> outcome::integer & 1 = 1 OR note = '" ATTEMPT_NO_RESPONSE_NOTE "') LIMIT 1)"
+	" AND note_code <> 1 AND ($19 >> outcome::integer & 1 = 1 OR note_code = 2) LIMIT 1)"
 #define PAGE(candidates) \
 	"SELECT op, n FROM (SELECT op, row_number() OVER (ORDER BY op DESC ROWS CURRENT ROW) AS n" \
 	" FROM (" candidates ") c) c WHERE n > $3 OR (SELECT $5 IN ('', account)" \

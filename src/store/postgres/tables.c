@@ -58,6 +58,7 @@ static const struct pg_column operation_columns[] = {
 	MUTABLE("retry_after_of_probe", record.retry_after.is_of_probe),
 	MUTABLE("probe_doubt", record.probe_doubt),
 	MUTABLE("decided_by", record.decided_by),
+	MUTABLE("decider", record.decider),
 	MUTABLE("resource", record.resource),
 	MUTABLE("refusal", record.refusal),
 	MUTABLE("uncertain", record.was_uncertain),

@@ -4,10 +4,9 @@
  *   operation   one row an operation, appended: its key is the first half of the id
  *   answer      the upstream's answers, appended
  *   attempt     clustered by operation; outcome 0 is one under way, unless it is the first
- *               and its operation has `first_created`
- *   token       hash → key: a token's operation, an identity's newest one, a lock, a budget;
- *               only the oldest entries
- *   token_run   the newer ones, see index.c
+ *               and its operation has `first_created` *   attempt_fact  the facts of an attempt's
+ * note, if it has any; see old_phrases.c token       hash → key: a token's operation, an identity's
+ * newest one, a lock, a budget; only the oldest entries token_run   the newer ones, see index.c
  *   search_*    look-ups by other values, see search.h and search_values.h
  *   tombstone   tokens whose operation has been forgotten
  *   audit       the entries of the audit log, see ledger_audit.h
@@ -93,6 +92,8 @@ enum ledger_statement {
 	SQL_ATTEMPT_INSERT,
 	SQL_ATTEMPTS_INSERT,
 	SQL_ATTEMPT_REMARK,
+	SQL_FACTS_INSERT,
+	SQL_FACTS_TRIM,
 	SQL_ATTEMPT_END,
 	SQL_ATTEMPT_AMEND,
 	SQL_ATTEMPT_TRIM,
@@ -116,6 +117,7 @@ enum ledger_statement {
 	SQL_OPERATIONS_FROM,
 	SQL_ANSWERS_PURGE, /* purge.c runs those from here to SQL_OPERATIONS_PURGE */
 	SQL_ATTEMPTS_PURGE,
+	SQL_FACTS_PURGE,
 	SQL_ALIASES_PURGE,
 	SQL_TERMS_PURGE,
 	SQL_PREVIEWS_PURGE,
@@ -183,6 +185,7 @@ enum ledger_statement {
 	SQL_PROBE_ERASE,
 	SQL_APPROVAL_ERASE,
 	SQL_NOTES_ERASE,
+	SQL_FACTS_ERASE,
 	SQL_COUNTER_PUT,
 	SQL_COUNTER_REPLACE,
 	SQL_AUDIT_PUT,
@@ -372,6 +375,11 @@ struct cell {
 #define GET(ledger, which, key, ...)                                                               \
 	sql_get(ledger, which, CELLS(NUM(key)), NULL, CELLS(__VA_ARGS__))
 
+/* old_phrases.c: adds the columns for facts, and fills them if `converts`. An SQLite result. */
+int old_phrases_convert(sqlite3 *db, bool converts);
+
+#define FACT_COLUMNS(a)                                                                            \
+	COL((a)->note_code), COL((a)->problem), COL((a)->differs_in), COL((a)->error_line)
 #define ATTEMPT_COLUMNS(a)                                                                         \
 	COL((a)->at_ms), COL((a)->outcome), COL((a)->agent), COL((a)->task), COL((a)->step),       \
 		COL((a)->request_id), COL((a)->delivered), COL((a)->credential), COL((a)->trace),  \

@@ -174,38 +174,10 @@ static const char *const migrations[] = {
 	"DROP INDEX attempt_task;"
 	"DELETE FROM search_block;"
 	"CREATE TABLE search_hint(id INTEGER PRIMARY KEY, hints BLOB NOT NULL);",
-	/* 12: keeps out the releases that can store keys under a version 1 file */
+	/* 12: keeps out the releases that can store keys under a version 1 file; see old_phrases.c
+	 */
 	"",
 };
-
-/*
- * The rest of version 12. Statements need these columns from the start, and 0.10.0 ignores them.
- * That release stored the facts as phrases in `reason`, and may add more until it is excluded.
- */
-static const char add_reason_columns[] =
-	"ALTER TABLE operation ADD COLUMN reason_code INTEGER NOT NULL DEFAULT 0;"
-	"ALTER TABLE operation ADD COLUMN retry_after_ms INTEGER NOT NULL DEFAULT 0;"
-	"ALTER TABLE operation ADD COLUMN retry_after_of_probe INTEGER NOT NULL DEFAULT 0;"
-	"ALTER TABLE operation ADD COLUMN probe_doubt TEXT NOT NULL DEFAULT '';";
-#define DOUBT "'; the probe is inconclusive: '"
-static const char convert_reasons[] =
-	"UPDATE operation SET reason_code = NOT reason_code WHERE state < 5 AND reason_code <>"
-	" (reason GLOB 'the response did not match succeeded_when*');"
-	"UPDATE operation SET retry_after_of_probe = substr(reason, -52, 5) = 'probe',"
-	" retry_after_ms = coalesce(1000 * strftime('%s', substr(reason, -24, 19))"
-	"  + substr(reason, -4, 3), 0), reason = substr(reason, 1, length(reason) - 58)"
-	" WHERE state < 5 AND state > 2 AND substr(reason, -58, 34) IN"
-	" ('; the write''s Retry-After ends at ', '; the probe''s Retry-After ends at ');"
-	"UPDATE operation SET probe_doubt = substr(reason, instr(reason, " DOUBT ") + 29),"
-	" reason = substr(reason, 1, instr(reason, " DOUBT ") - 1)"
-	" WHERE state < 5 AND state > 2 AND instr(reason, " DOUBT ");"
-	"UPDATE operation SET reason_code = ended.code FROM (SELECT op, CASE"
-	"  WHEN state = 7 AND decided_by = 'gate' AND reason GLOB 'replaced by *' THEN 2"
-	"  WHEN reason = 'it did not execute, and is not sent after its `for` has passed' THEN 3"
-	"  WHEN reason GLOB 'This request was not sent, because the lookup found its business '"
-	"   || 'key with another *' THEN 4 ELSE 0 END AS code"
-	"  FROM operation WHERE state > 5 AND action <> '') AS ended"
-	" WHERE operation.op = ended.op AND reason_code <> ended.code;";
 
 /* An existing store stays at the last version that 0.10.0 opens until ledger_exclude_older(). */
 enum { USABLE_VERSION = 11 };
@@ -262,10 +234,12 @@ enum { MIGRATIONS = sizeof(migrations) / sizeof(migrations[0]) };
 
 #define OF_ATTEMPTS "FROM attempt a CROSS JOIN operation o ON o.op = a.op WHERE a." IN_RANGE
 
+#define NOTE_CODE "coalesce((SELECT note_code FROM attempt_fact WHERE op = a.op AND n = a.n), 0)"
+
 /* Clients' attempts (ACTOR_CALLER); of operation ?3, only those before number ?4. */
 #define REQUESTS(filter)                                                                           \
 	"SELECT o.op, o.random, a.n, a.at_ms, iif(a.n = 1 AND o.first_created, 1, a.outcome),"     \
-	" o.state, a.sends, substr(a.remark, 2) " OF_ATTEMPTS filter                               \
+	" o.state, a.sends, " NOTE_CODE " " OF_ATTEMPTS filter                                     \
 	" AND (a.op <> ?3 OR a.n < ?4) AND substr(a.remark, 1, 1) IN ('', '0')"                    \
 	" ORDER BY a.op DESC, a.n DESC"
 
@@ -278,15 +252,16 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 	[SQL_ROLLBACK] = "ROLLBACK",
 	[SQL_OPERATION_INSERT] = INSERT_OPERATIONS(ONE),
 	[SQL_OPERATIONS_INSERT] = INSERT_OPERATIONS(EIGHT),
-	[SQL_OPERATION_GET] = "SELECT " ROW ", uncertain, accepted_ms, job_state, abs(due), origin,"
-			      " header_digests, refusal, reason_code, retry_after_ms,"
-			      " retry_after_of_probe, probe_doubt FROM operation WHERE op = ?1",
+	[SQL_OPERATION_GET] =
+		"SELECT " ROW ", uncertain, accepted_ms, job_state, abs(due), origin,"
+		" header_digests, refusal, reason_code, retry_after_ms,"
+		" retry_after_of_probe, probe_doubt, decider FROM operation WHERE op = ?1",
 	[SQL_OPERATION_SETTLE] = UPDATE_ROW " WHERE op = ?1", /* leaves the due indexes alone */
 	[SQL_OPERATION_MOVE] =
 		UPDATE_ROW ", uncertain = ?11, accepted_ms = ?12, job_state = ?14,"
 			   " due = ?15, scheduled = ?16, refusal = ?17, reason_code = ?18,"
-			   " retry_after_ms = ?19, retry_after_of_probe = ?20, probe_doubt = ?21"
-			   " WHERE op = ?1",
+			   " retry_after_ms = ?19, retry_after_of_probe = ?20, probe_doubt = ?21,"
+			   " decider = ?22 WHERE op = ?1",
 	[SQL_OPERATION_REFERENCED] = WITH_REFERENCE
 	" AND op <> ?4 AND (?5 = '' OR path = ?5 COLLATE NOCASE) AND account = ?6 AND action = ?7",
 	[SQL_OPERATION_WITH_RESULT] =
@@ -359,6 +334,9 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 	[SQL_ATTEMPT_INSERT] = INSERT_ATTEMPTS(ONE),
 	[SQL_ATTEMPTS_INSERT] = INSERT_ATTEMPTS(EIGHT),
 	[SQL_ATTEMPT_REMARK] = "UPDATE attempt SET remark = ?3 || ?4 WHERE op = ?1 AND n = ?2",
+	[SQL_FACTS_INSERT] = "INSERT OR REPLACE INTO attempt_fact VALUES(?, ?, ?, ?, ?, ?)",
+	[SQL_FACTS_TRIM] = "DELETE FROM attempt_fact AS f WHERE op = ?1 AND n <= ?2"
+			   " AND NOT EXISTS (SELECT 1 FROM attempt WHERE op = ?1 AND n = f.n)",
 	[SQL_ATTEMPT_END] = "UPDATE attempt SET outcome = ?3 WHERE op = ?1 AND n = ?2",
 	[SQL_ATTEMPT_AMEND] = "UPDATE attempt SET delivered = ?4 WHERE op = ?1 AND n = ?3"
 			      " AND EXISTS(SELECT 1 FROM operation WHERE op = ?1 AND random = ?2)",
@@ -372,8 +350,9 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 		"SELECT at_ms, iif(n = 1 AND (SELECT first_created FROM operation WHERE op = ?1),"
 		" 1, outcome)," /* OUTCOME_CREATED */
 		" agent, task, step, request, delivered,"
-		" credential, trace, run, client, sends, remark"
-		" FROM attempt WHERE op = ?1"
+		" credential, trace, run, client, sends, remark,"
+		" note_code, problem, differs_in, error_line"
+		" FROM attempt LEFT JOIN attempt_fact USING (op, n) WHERE op = ?1"
 		" AND (n = 1 OR n > (SELECT max(n) - ?2 FROM attempt WHERE op = ?1)) ORDER BY n",
 	[SQL_ATTEMPT_END_OPEN] = "UPDATE attempt SET outcome = ?3 WHERE op = ?1 AND outcome = 0",
 	[SQL_TOKEN_GET] = "SELECT op FROM token WHERE hash = ?1",
@@ -395,6 +374,7 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 	[SQL_OPERATIONS_FROM] = "SELECT op, hash, origin FROM operation WHERE op >= ?1 ORDER BY op",
 	[SQL_ANSWERS_PURGE] = "DELETE FROM answer WHERE op BETWEEN ?1 AND ?2",
 	[SQL_ATTEMPTS_PURGE] = "DELETE FROM attempt WHERE op BETWEEN ?1 AND ?2",
+	[SQL_FACTS_PURGE] = "DELETE FROM attempt_fact WHERE op BETWEEN ?1 AND ?2",
 	[SQL_ALIASES_PURGE] = "DELETE FROM alias WHERE op BETWEEN ?1 AND ?2",
 	[SQL_PREVIEWS_PURGE] =
 		"DELETE FROM preview WHERE op BETWEEN ?1 AND ?2 OR op BETWEEN -?2 AND -?1",
@@ -419,9 +399,9 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 	[SQL_ATTEMPT_OF] =
 		"SELECT max(?2 IN ('', task)) AND max(?3 IN ('', run)) FROM attempt WHERE op = ?1",
 	[SQL_ATTEMPT_REFUSED] = /* attempt_is_refused() */
-	"SELECT EXISTS (SELECT 1 FROM attempt WHERE op = ?1 AND n > 1 AND NOT sends"
-	" AND substr(remark, 1, 1) IN ('', '0') AND instr(remark, '" ATTEMPT_HELD_NOTE "') <> 2"
-	" AND (?2 >> outcome & 1 OR remark = '0" ATTEMPT_NO_RESPONSE_NOTE "'))",
+	"SELECT EXISTS (SELECT 1 FROM attempt a WHERE op = ?1 AND n > 1 AND NOT sends"
+	" AND substr(remark, 1, 1) IN ('', '0')"
+	" AND CASE " NOTE_CODE " WHEN 1 THEN 0 WHEN 2 THEN 1 ELSE ?2 >> outcome & 1 END)",
 	[SQL_ATTEMPT_FIRST] = "SELECT task, run FROM attempt WHERE op = ?1 AND n = 1",
 	[SQL_SUMMARY_GET] = "SELECT summary FROM operation WHERE op = ?1",
 	[SQL_SEARCH_ROWS] = "SELECT op, random, token,"
@@ -525,6 +505,7 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 	[SQL_SUMMARY_ERASE] = "UPDATE operation SET summary = '' WHERE op = ?1",
 	[SQL_PROBE_ERASE] = "UPDATE rule SET probe = ?2 WHERE op = ?1",
 	[SQL_APPROVAL_ERASE] = "UPDATE approval SET shown = '' WHERE op = ?1",
+	[SQL_FACTS_ERASE] = "DELETE FROM attempt_fact WHERE op = ?1 AND error_line <> ''",
 	[SQL_NOTES_ERASE] = "UPDATE attempt SET remark = substr(remark, 1, 1) WHERE op = ?1"
 			    " AND substr(remark, 1, 1) IN ('1', '2')", /* see enum store_actor */
 	[SQL_COUNTER_REPLACE] = "REPLACE INTO counter VALUES(?1, ?2)",
@@ -626,22 +607,6 @@ static int run_migration(sqlite3 *db, int version)
 	return rc;
 }
 
-static int prepare_reasons(sqlite3 *db, bool converts)
-{
-	bool has_columns = sqlite3_exec(db, "SELECT probe_doubt FROM operation LIMIT 0", NULL, NULL,
-					NULL) == SQLITE_OK;
-	int rc;
-
-	if (has_columns && !converts)
-		return SQLITE_OK;
-	rc = sqlite3_exec(db, "BEGIN IMMEDIATE", NULL, NULL, NULL);
-	if (rc == SQLITE_OK && !has_columns)
-		rc = sqlite3_exec(db, add_reason_columns, NULL, NULL, NULL);
-	if (rc == SQLITE_OK)
-		rc = sqlite3_exec(db, convert_reasons, NULL, NULL, NULL);
-	return rc == SQLITE_OK ? sqlite3_exec(db, "COMMIT", NULL, NULL, NULL) : rc;
-}
-
 void ledger_log_migration(struct sqlite_ledger *ledger, int percent)
 {
 	struct log_line line;
@@ -687,7 +652,7 @@ int ledger_migrate(struct sqlite_ledger *ledger, char *why, size_t why_size)
 		rc = run_migration(db, version);
 	ledger->base.engine.admits_older = version < MIGRATIONS;
 	if (rc == SQLITE_OK)
-		rc = prepare_reasons(db, version < MIGRATIONS);
+		rc = old_phrases_convert(db, version < MIGRATIONS);
 	if (rc == SQLITE_OK)
 		return 0;
 	snprintf(why, why_size, "%s cannot be read or written: %s%s", path, sqlite3_errmsg(db),

@@ -5,7 +5,9 @@
 
 static bool read_attempt(sqlite3_stmt *row, struct arena *mem, struct store_attempt *attempt)
 {
-	int r = sql_read(row, mem, CELLS(ATTEMPT_COLUMNS(attempt), COL(attempt->note)));
+	int r = sql_read(
+		row, mem,
+		CELLS(ATTEMPT_COLUMNS(attempt), COL(attempt->note), FACT_COLUMNS(attempt)));
 
 	if (attempt->note.len) {
 		attempt->by = (enum store_actor)(attempt->note.at[0] - '0');

@@ -12,6 +12,7 @@ sources += files(
   'list_related.c',
   'list_rules.c',
   'look.c',
+  'old_phrases.c',
   'purge.c',
   'row_queue.c',
   'rows.c',

@@ -21,7 +21,7 @@
 		COL((o)->was_uncertain), COL((o)->job.accepted_ms)
 #define REASON_COLUMNS(o)                                                                          \
 	COL((o)->reason_code), COL((o)->retry_after.until_ms), COL((o)->retry_after.is_of_probe),  \
-		COL((o)->probe_doubt)
+		COL((o)->probe_doubt), COL((o)->decider)
 #define RULE_COLUMNS(r)                                                                            \
 	COL((r)->flags), COL((r)->plain_ms), COL((r)->until_ms), COL((r)->lock), COL((r)->fence),  \
 		COL((r)->version), COL((r)->budget), COL((r)->spends.minor_units),                 \
@@ -162,7 +162,8 @@ static int update_operation(struct ledger *ledger, const struct store_operation 
 	struct running *slot = running_slot(ledger, op, op);
 	struct str job_state = record->job.accepted_ms ? record->job.state : STR("");
 	bool is_plain = slot && !record->due_ms && !record->job.accepted_ms &&
-			!record->was_uncertain && !record->refusal.len && !record->reason_code;
+			!record->was_uncertain && !record->refusal.len && !record->reason_code &&
+			!record->decider;
 
 	if (slot)
 		slot->op = 0;
@@ -196,9 +197,9 @@ static int origin_flags_put(struct ledger *ledger, int64_t op, uint64_t flags)
 
 static int operation_erase(struct ledger *ledger, int64_t op, struct stored_text probe)
 {
-	static const enum ledger_statement steps[] = {SQL_SUMMARY_ERASE, SQL_APPROVAL_ERASE,
-						      SQL_NOTES_ERASE, SQL_PREVIEWS_PURGE,
-						      SQL_TERMS_PURGE};
+	static const enum ledger_statement steps[] = {SQL_SUMMARY_ERASE,  SQL_APPROVAL_ERASE,
+						      SQL_NOTES_ERASE,	  SQL_FACTS_ERASE,
+						      SQL_PREVIEWS_PURGE, SQL_TERMS_PURGE};
 	int r = RUN(ledger, SQL_PROBE_ERASE, COL(op), COL(probe));
 
 	for (size_t i = 0; r == 0 && i < sizeof(steps) / sizeof(steps[0]); i++)
@@ -316,6 +317,8 @@ static int attempt_insert(struct ledger *ledger, int64_t op, uint32_t n,
 	if (r == 0 && (attempt->by || attempt->note.len))
 		r = RUN(ledger, SQL_ATTEMPT_REMARK, COL(op), COL(n), COL(attempt->by),
 			COL(attempt->note));
+	if (r == 0 && (attempt->note_code || attempt->problem.len || attempt->error_line.len))
+		r = RUN(ledger, SQL_FACTS_INSERT, COL(op), COL(n), FACT_COLUMNS(attempt));
 	return r == 0 ? values_added(ledger, op, task, run) : r;
 }
 
@@ -350,7 +353,9 @@ static int attempt_amend(struct ledger *ledger, const struct store_amendment *am
 
 static int attempt_trim(struct ledger *ledger, int64_t op, uint32_t n)
 {
-	return RUN(ledger, SQL_ATTEMPT_TRIM, COL(op), COL(n), NUM(OUTCOMES_FORWARDED));
+	int r = RUN(ledger, SQL_ATTEMPT_TRIM, COL(op), COL(n), NUM(OUTCOMES_FORWARDED));
+
+	return r == 0 ? RUN(ledger, SQL_FACTS_TRIM, COL(op), COL(n)) : r;
 }
 
 static int attempt_totals(struct ledger *ledger, struct store_operation *record)

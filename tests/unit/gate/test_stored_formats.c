@@ -1,12 +1,10 @@
 /*
- * Pins the phrases that are stored and parsed back, and the numbers that queries spell out.
+ * Pins the two stored texts that are recognised again, and the numbers that queries spell out.
  * Earlier releases have stored them, so no expected value here may change.
- * docs/internals/storage.md lists the phrases.
+ * docs/internals/storage.md lists the texts.
  */
 #include "gate_test.h"
 
-#include "core/rules/inquiry.h"
-#include "gate/view/attempt_note.h"
 #include "store/blocking.h"
 #include "store/cluster/member.h"
 #include "store/history.h"
@@ -20,18 +18,21 @@ static void reasons_keep_their_codes(void **state)
 	assert_int_equal(REASON_REPLACED, 2);
 	assert_int_equal(REASON_LAPSED, 3);
 	assert_int_equal(REASON_OTHER_AMOUNT, 4);
+	assert_int_equal(REASON_TIMEOUT, 5);
 }
 
-static void notes_keep_their_phrases(void **state)
+static void notes_and_deciders_keep_their_codes(void **state)
 {
 	(void)state;
-	assert_string_equal(INQUIRY_STDERR, " Its last error line: ");
-	assert_string_equal(ATTEMPT_HELD_NOTE, "held by the repeat rule: ");
-	assert_string_equal(ATTEMPT_NO_RESPONSE_NOTE, "rejected with response-not-retained");
-	assert_string_equal(NOTE_REFUSED, "rejected with ");
-	assert_string_equal(NOTE_DIFFERS, "rejected with request-differs: ");
-	assert_string_equal(NOTE_OTHER_FIELDS, "other fields differed, and were discarded");
-	assert_string_equal(NOTE_FOREIGN, "another caller was rejected with ");
+	assert_int_equal(NOTE_CODE_HELD, 1);
+	assert_int_equal(NOTE_CODE_NO_RESPONSE, 2);
+	assert_int_equal(NOTE_CODE_DIFFERS, 3);
+	assert_int_equal(NOTE_CODE_OTHER_CALLER, 4);
+	assert_int_equal(DECIDER_GATEWAY, 1);
+	assert_int_equal(DECIDER_PROBE, 2);
+	assert_int_equal(DECIDER_JOB, 3);
+	assert_int_equal(DECIDER_CLIENT, 4);
+	assert_int_equal(DECIDER_OPERATOR, 5);
 }
 
 static void gateways_and_migrations_keep_their_phrases(void **state)
@@ -106,7 +107,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(reasons_keep_their_codes),
-		cmocka_unit_test(notes_keep_their_phrases),
+		cmocka_unit_test(notes_and_deciders_keep_their_codes),
 		cmocka_unit_test(gateways_and_migrations_keep_their_phrases),
 		cmocka_unit_test(states_and_outcomes_keep_their_numbers),
 		cmocka_unit_test(flags_keep_their_bits),

@@ -85,7 +85,7 @@ bool wording_shows_effect(const struct request *request)
 {
 	const struct action *action = request->policy.action;
 
-	return request->command.operation.decided_by.len ||
+	return request->command.operation.decider ||
 	       (action && action->response.succeeded_when.count);
 }
 

@@ -114,7 +114,7 @@ static bool is_refused(const struct request *request, bool is_altered)
 	int status = operation->answer.status;
 
 	return operation->state == STATE_FAILED && status / 100 == 4 &&
-	       !outcome_is_inconclusive(status) && !operation->decided_by.len &&
+	       !outcome_is_inconclusive(status) && !operation->decider &&
 	       (is_altered || !operation->is_dispatched);
 }
 

@@ -64,7 +64,7 @@ static bool is_other_sender(const struct request *request, struct retry *retry)
 			? REQUEST_OTHER_CALLER
 			: REQUEST_UNRELATED;
 	if (write->state == STATE_CANCELLED && (!write->is_dispatched || write->is_suspended) &&
-	    str_equal(write->decided_by, STR("gate")))
+	    write->decider == DECIDER_GATEWAY)
 		retry->facts.conditions |= IF_REPLACED;
 	return true;
 }

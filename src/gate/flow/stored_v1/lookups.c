@@ -19,8 +19,6 @@
 #include "gate/caller/stored_v1/former_caller.h"
 #include "gate/caller/tenant.h"
 #include "gate/flow/recognise.h"
-#include "gate/view/attempt_note.h"
-
 #include <endian.h>
 
 enum {
@@ -597,7 +595,8 @@ int version_1_compare(struct request *request, const struct declared_lookup *loo
 	if (lookup->is_unconfirmed && !(is_same && has_headers_of(request, lookup)))
 		differences_add(&match->fields.changed, STR(""));
 	else if (!is_same)
-		differences_add(&match->fields.tolerated, STR(VERSION_1_FIELDS));
+		differences_add(&match->fields.tolerated,
+				STR("fields that its version 1 key ignores"));
 	return r;
 }
 

@@ -153,7 +153,7 @@ int declared_keys_cancel(struct ledger *ledger, struct store_command *by,
 					      : STR("it did not execute, and is not sent after its "
 						    "`for` has passed"),
 			      .reason_code = is_claim ? REASON_REPLACED : REASON_LAPSED,
-			      .decided_by = STR("gate")},
+			      .decider = DECIDER_GATEWAY},
 	};
 	int r;
 

@@ -81,7 +81,7 @@ int reported_note_cancellation(struct ledger *ledger, const struct store_command
 			       struct store_operation *record, struct ledger_rule *rule)
 {
 	if (move->move.event != EVENT_CANCELLED || !(rule->flags & RULE_DECLARED) ||
-	    str_equal(record->decided_by, STR("gate")))
+	    record->decider == DECIDER_GATEWAY)
 		return 0;
 	rule->flags |= RULE_WITHDRAWN | (move->move.blocks_retries ? RULE_BLOCKS_RETRIES : 0u);
 	return ledger_put_rule(ledger, record, rule);

@@ -50,7 +50,7 @@ static bool stops_retries(const struct store_operation *write)
 {
 	if (write->state != STATE_FAILED)
 		return write->state != STATE_CANCELLED && !record_is_unsent(write);
-	if (write->decided_by.len)
+	if (write->decider)
 		return record_is_forbidden(write);
 	return is_tool_call(write) ? write->answer.status != MCP_STORED_REJECTION
 				   : outcome_is_inconclusive(write->answer.status);
@@ -64,7 +64,7 @@ static int64_t end_ms(const struct store_operation *write, const struct ledger_r
 	if (operation_is_open(write->state))
 		return blocking_expiry_ms(write);
 	if (blocking.kind != BLOCKING_WINDOW || rule->flags & RULE_IDENTITY ||
-	    write->was_uncertain || write->decided_by.len)
+	    write->was_uncertain || write->decider)
 		return write->expires_ms;
 	return MIN(write->expires_ms, time_add(write->updated_ms, blocking.for_ms));
 }
