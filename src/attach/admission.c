@@ -119,6 +119,9 @@ static bool admit(struct attach_listener *listener, struct attach_guest *guest,
 	}
 	if (guest->hello.purpose == ATTACH_CONSOLE_LINK)
 		admin_console_link(listener->admin, reply->text);
+	if (guest->hello.purpose == ATTACH_PING)
+		snprintf(reply->text, sizeof(reply->text), "%s",
+			 settings_server_profile(gate_settings(listener->gate), guest->hello.name));
 	if (guest->hello.purpose == ATTACH_RUN)
 		admit_run(listener, guest, reply);
 	if (!attach_is_session(&guest->hello) ||

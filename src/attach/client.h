@@ -19,6 +19,8 @@ struct attach_client {
 	/* Optional. Gets reply.warnings, only the first time that it attaches. */
 	void (*warn)(struct str lines);
 
+	char server_profile[ATTACH_TEXT_SIZE]; /* mcp_config_prepare() reads a wrapper's setting */
+
 	struct attach_reply reply;
 	int fd; /* after ATTACH_OK: the connection, which the caller closes; -1 for some pings */
 };

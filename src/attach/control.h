@@ -26,7 +26,7 @@
 #define ATTACH_FILE	   "attach"
 
 enum { ATTACH_PROTOCOL = 9 };
-enum { ATTACH_MS = 40000, ATTACH_VERSION_SIZE = 64 };
+enum { ATTACH_MS = 40000, ATTACH_VERSION_SIZE = 64, ATTACH_TEXT_SIZE = 1024 };
 enum { MCP_NAME_MAX = 64, MCP_PATTERNS_SIZE = 8192, ATTACH_ENVIRONMENT_SIZE = 32768 };
 
 enum attach_purpose {
@@ -103,7 +103,8 @@ enum attach_status {
 
 struct attach_reply {
 	enum attach_status status;
-	char text[1024]; /* the error, the console link, or a notice for a run */
+	/* The error, the console link, a notice for a run, or the profile of a ping's server. */
+	char text[ATTACH_TEXT_SIZE];
 
 	/* In the reply to a hello */
 	int protocol; /* the gateway's; 0: release 0.3.0 or earlier */

@@ -18,6 +18,9 @@ struct host {
 /* Reads NAME, NAME:PORT, an IPv4 or IPv6 address, or [IPv6]:PORT. False: it is none of these. */
 bool host_read(struct str text, struct host *out);
 
+/* The same, but it may also be a URL without a path. */
+bool host_read_origin(struct str text, struct host *out);
+
 /* The host and port of a URL. */
 struct host host_of_url(const struct settings_url *url);
 

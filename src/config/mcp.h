@@ -31,6 +31,7 @@ struct settings_mcp_server {
 	struct str target;	  /* after its base path: "/" or "", as its URL was written */
 	struct text_list command; /* empty: the gateway does not start it */
 	struct settings_environment env;
+	struct str profile;	      /* as for its wrapper's --profile; or empty */
 	struct account_list accounts; /* a remote server's upstream has a list too */
 	struct text_list read;	      /* globs */
 	int annotations;	      /* enum settings_annotations */
@@ -51,6 +52,9 @@ const struct settings_mcp_server *settings_remote_server(const struct settings *
 /* Without an exact match, one that differs in case, which a server may take for the same tool. */
 const struct action *settings_tool_action(const struct settings *settings, struct str server,
 					  struct str tool);
+
+/* The `profile` of the server with this name; or "". */
+const char *settings_server_profile(const struct settings *settings, const char *name);
 
 /*
  * A missing or mistyped name must not disable a tool's rules. So a server that is not listed is

@@ -83,7 +83,10 @@ const struct action *operation_action(const struct settings *settings,
 		found = find_by_route(settings, operation, path);
 		arena_fini(&mem);
 	}
-	return found ? found : settings_action(settings, operation->action);
+	if (!found)
+		found = settings_action(settings, operation->action);
+	return found && found->without_key && operation->is_per_content ? found->without_key
+									: found;
 }
 
 const struct settings *gate_next_settings(const struct gate *gate, const struct settings *previous)

@@ -56,6 +56,7 @@ static void isolate_without_keys(struct settings *settings)
 		settings->actions[i].unique.is_per_task = false;
 		settings->actions[i].unique.is_per_content = false;
 		settings->actions[i].unique.has_hold = false;
+		settings->actions[i].without_key = NULL;
 		settings->actions[i].finish_ms = 0;
 		settings->actions[i].contract = CONTRACT_IDEMPOTENCY_KEY;
 		settings->actions[i].lookup.get = STR("");

@@ -26,6 +26,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 enum {
 	OPTION_UPSTREAM,
@@ -331,6 +332,40 @@ static void identify_entry(const struct command_call *call, struct attach_hello 
 	buf_fini(&names);
 }
 
+/* Without a file of its own, the wrapper has that of `serve`. */
+static void ask_for_profile(struct attach_client *attach)
+{
+	static struct attach_client ping; /* too large for the stack */
+
+	ping = (struct attach_client){.data = attach->data, .hello = attach->hello, .fd = -1};
+	ping.hello.purpose = ATTACH_PING;
+	if (attach_connect(&ping) != ATTACH_OK)
+		return;
+	memcpy(attach->server_profile, ping.reply.text, sizeof(attach->server_profile));
+	if (ping.fd >= 0)
+		close(ping.fd);
+}
+
+static int apply_profile(const struct command_call *call, struct server_proxy *proxy,
+			 struct attach_client *attach)
+{
+	int status;
+
+	if (!attach->may_start && !proxy->config)
+		ask_for_profile(attach);
+	if (!attach->server_profile[0])
+		return EXIT_DONE;
+	if (call->options[OPTION_HEADER] || call->options[OPTION_CONVERTED]) {
+		command_message("the profile of %s does not apply, because the server is remote",
+				attach->hello.name);
+		return EXIT_DONE;
+	}
+	status = run_gateway_refuse_local("a server with `profile`",
+					  "remove that, and list the hosts in the gateway's file");
+	return status == EXIT_DONE ? server_proxy_add_profile(proxy, attach->server_profile)
+				   : status;
+}
+
 static int prepare(const struct command_call *call, struct server_proxy *proxy,
 		   struct attach_client *attach)
 {
@@ -351,7 +386,8 @@ static int prepare(const struct command_call *call, struct server_proxy *proxy,
 	if (proxy->command && getenv(ATTACH_DRILL_VARIABLE))
 		mcp_launch_save(getenv(ATTACH_DRILL_VARIABLE), attach->hello.scope, proxy->command);
 	attach->data = proxy->data;
-	return mcp_config_prepare(call->command, proxy->config, attach, configured);
+	status = mcp_config_prepare(call->command, proxy->config, attach, configured);
+	return status == EXIT_DONE && proxy->command ? apply_profile(call, proxy, attach) : status;
 }
 
 static int run(const struct command_call *call)

@@ -27,6 +27,7 @@ static bool has_host_option(const struct rewrite *rewrite, const struct rewrite_
 static bool has_rule(const struct settings *settings, const struct rewrite *rewrite,
 		     const struct rewrite_entry *entry)
 {
+	const struct settings_mcp_server *server = settings_mcp_server(settings, entry->server);
 	bool sees_http = has_host_option(rewrite, entry, "--host");
 
 	for (size_t i = 0; i < settings->action_count; i++) {
@@ -36,7 +37,7 @@ static bool has_rule(const struct settings *settings, const struct rewrite *rewr
 			return true;
 	}
 	return settings->undeclared == SETTINGS_UNDECLARED_DENY ||
-	       has_host_option(rewrite, entry, "--profile");
+	       has_host_option(rewrite, entry, "--profile") || (server && server->profile.len);
 }
 
 /* Only the user can have added one. */

@@ -107,6 +107,21 @@ int server_proxy_read(struct server_proxy *proxy, const struct command_call *cal
 	return EXIT_DONE;
 }
 
+int server_proxy_add_profile(struct server_proxy *proxy, const char *profile)
+{
+	struct command_call *run = &proxy->call;
+	const struct command *wrapper = run->command;
+	int status;
+
+	run->command = &command_run_agent;
+	status = command_add_value(run, "--profile", profile);
+	run->command = wrapper;
+	if (!proxy->is_wanted)
+		warn_if_elsewhere(proxy->command);
+	proxy->is_wanted = true;
+	return status;
+}
+
 /* The run's file would apply under another account, which has other keys and no limits. */
 int server_proxy_join_run(const struct server_proxy *proxy, bool *out_has_joined)
 {

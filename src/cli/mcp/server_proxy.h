@@ -22,6 +22,9 @@ struct server_proxy {
 /* Reads a call of `mcp --wrap`. EXIT_DONE, or EXIT_USAGE after a message. */
 int server_proxy_read(struct server_proxy *proxy, const struct command_call *call);
 
+/* Adds the server's `profile` setting, which must outlive `proxy`. Returns an exit status. */
+int server_proxy_add_profile(struct server_proxy *proxy, const char *profile);
+
 /*
  * Takes back the variables of an enclosing run that the host did not pass on. Sets *out_has_joined
  * unless it lacks that run's API key. EXIT_USAGE after a message: it also has no file of its own.

@@ -169,8 +169,11 @@ static int read_file(const char *file, struct attach_hello *hello, struct attach
 
 	if (status == EXIT_DONE)
 		find_data(settings, hello->config, out_data);
-	if (status == EXIT_DONE && attach)
+	if (status == EXIT_DONE && attach) {
 		check_approve(settings, hello);
+		snprintf(attach->server_profile, sizeof(attach->server_profile), "%s",
+			 settings_server_profile(settings, hello->name));
+	}
 	if (status == EXIT_DONE && attach && hello->purpose == ATTACH_RUN &&
 	    settings->store == SETTINGS_STORE_POSTGRESQL &&
 	    settings->accounts.from == SETTINGS_ACCOUNTS_KEY && hello->key[0])

@@ -26,15 +26,9 @@ static void set_profile(struct run_target *target, struct str name)
 static struct run_target *add(const struct command_call *call, struct str text,
 			      struct run_shared *shared)
 {
-	struct str bare = text;
 	struct host host;
 
-	if (str_starts_with_nocase(bare, STR("http://")) ||
-	    str_starts_with_nocase(bare, STR("https://"))) {
-		bare = str_from_index(bare, str_find(bare, '/') + 2);
-		bare.len -= bare.len && bare.at[bare.len - 1] == '/';
-	}
-	if (!host_read(bare, &host)) {
+	if (!host_read_origin(text, &host)) {
 		command_misused(
 			call->command,
 			"`%.*s` is not a host; give a name or an IP address with an optional "

@@ -75,17 +75,23 @@ static bool is_listed_as_read(const struct settings *settings, const struct acti
 	return false;
 }
 
+static bool is_of_run(const struct reading *reading, struct str upstream)
+{
+	const struct node *key = node_key(node_at(reading->root, "upstreams"), upstream);
+
+	return key && strcmp(key->place.source, "--host") == 0;
+}
+
 /* An action on any upstream gets the requests that name no host. A run's upstream gets none. */
 static bool addition_must_yield(const struct reading *reading, const struct action_draft *draft,
 				size_t own_count)
 {
-	const struct node *key = node_key(node_at(reading->root, "upstreams"), upstream_of(draft));
-	bool is_of_run = key && strcmp(key->place.source, "--host") == 0;
+	bool is_added = is_of_run(reading, upstream_of(draft));
 
 	if (reading->settings->undeclared == SETTINGS_UNDECLARED_DENY ||
 	    is_listed_as_read(reading->settings, draft))
 		return true;
-	for (size_t i = 0; !is_of_run && i < own_count; i++) {
+	for (size_t i = 0; !is_added && i < own_count; i++) {
 		const struct action_draft *own = &reading->drafts[i];
 
 		if (!own->tool.len && !own->key->is_new &&
@@ -172,6 +178,35 @@ int profiles_adopt_undeclared(struct settings *settings)
 					       STR_ARG(upstream));
 		if (action->method.len && !action->undeclared_as.at)
 			return fail(FAIL_MEMORY);
+	}
+	return 0;
+}
+
+/*
+ * A request with an idempotency key stays with the action, so two keys remain two writes. The copy
+ * stores no key definition: runs that share a file may have different profiles.
+ */
+int profiles_protect_markers(const struct reading *reading)
+{
+	struct settings *settings = reading->settings;
+
+	for (size_t i = 0; i < settings->action_count; i++) {
+		struct action *action = &settings->actions[i], *copy;
+
+		if (!action->is_key_optional || action->is_natural || !action->marker.at.len ||
+		    action->downstream_key.omits_marker ||
+		    action->upstream >= settings->upstream_count ||
+		    !is_of_run(reading, settings->upstreams[action->upstream].name))
+			continue;
+		copy = arena_alloc(&settings->mem, sizeof(*copy));
+		if (!copy)
+			return fail(FAIL_MEMORY);
+		*copy = *action;
+		copy->contract = CONTRACT_BUSINESS_KEY;
+		copy->unique = (struct rule_unique){.is_per_content = true};
+		copy->is_key_optional = false;
+		copy->is_implicit = true;
+		action->without_key = copy;
 	}
 	return 0;
 }

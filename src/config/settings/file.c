@@ -301,7 +301,9 @@ static int fill(struct reading *reading, const struct settings_override *given)
 		version_check(reading);
 	if (r == 0)
 		r = profiles_adopt_undeclared(reading->settings);
-	return r == 0 ? upstreams_add_bases(reading->settings) : r;
+	if (r == 0)
+		r = upstreams_add_bases(reading->settings);
+	return r == 0 ? profiles_protect_markers(reading) : r;
 }
 
 /* A background gateway reads the files of many directories. */

@@ -373,3 +373,13 @@ int settings_add_implicit_upstreams(struct settings *settings, const struct str 
 		r = upstreams_inherit_from(&reading, first);
 	return r == 0 ? append_mcp_upstreams(settings) : r;
 }
+
+bool host_read_origin(struct str text, struct host *out)
+{
+	if (str_starts_with_nocase(text, STR("http://")) ||
+	    str_starts_with_nocase(text, STR("https://"))) {
+		text = str_from_index(text, str_find(text, '/') + 2);
+		text.len -= str_ends_with(text, STR("/"));
+	}
+	return host_read(text, out);
+}

@@ -2,6 +2,8 @@
 #include "config/mcp.h"
 
 #include "base/err.h"
+#include "config/hosts.h"
+#include "config/profiles.h"
 #include "config/settings/table.h"
 #include "core/rules/tool_call.h"
 #include "core/secret.h"
@@ -9,7 +11,7 @@
 #include <ctype.h>
 #include <stdlib.h>
 
-enum { SERVER_NAME_MAX = 64, SERVER_CALLS_MAX = 256 };
+enum { SERVER_NAME_MAX = 64, SERVER_CALLS_MAX = 256, PROFILE_SUGGESTION_SIZE = 256 };
 
 static bool is_word(struct str text, const char *punctuation)
 {
@@ -34,6 +36,13 @@ const struct settings_mcp_server *settings_mcp_server(const struct settings *set
 			return &settings->mcp.servers[i];
 	}
 	return NULL;
+}
+
+const char *settings_server_profile(const struct settings *settings, const char *name)
+{
+	const struct settings_mcp_server *server = settings_mcp_server(settings, str_from(name));
+
+	return server && server->profile.len ? server->profile.at : "";
 }
 
 const struct settings_mcp_server *settings_remote_server(const struct settings *settings,
@@ -122,6 +131,29 @@ static const struct settings_upstream *need_upstream(struct reading *reading, st
 	return NULL;
 }
 
+static void check_profile(struct reading *reading, const struct settings_mcp_server *server,
+			  struct place place)
+{
+	struct str name = str_cut(server->profile, str_find(server->profile, '='));
+	struct str host = str_from_index(server->profile, name.len + 1);
+	char shown[QUOTE_SIZE], fix[PROFILE_SUGGESTION_SIZE];
+	struct profile profile;
+
+	profile_suggest(name, fix, sizeof(fix));
+	if (server->upstream_name.len || server->command.count)
+		report_add(reading->report, place,
+			   "remove it, or start the server with `counterfoil mcp --wrap`",
+			   "profile applies only to a wrapped server, and %s has %s",
+			   server->name.at, server->command.count ? "command" : "upstream");
+	else if (!profile_find(name, &profile))
+		report_add(reading->report, place, fix, "unknown profile `%s`", quote(shown, name));
+	else if (host.len ? !host_read_origin(host, &(struct host){0})
+			  : !profile_host(&profile).len)
+		report_add(reading->report, place,
+			   "write NAME=HOST or NAME=HOST:PORT, without a path",
+			   "the profile %s needs a valid host", quote(shown, name));
+}
+
 static void check_server(struct reading *reading, struct settings_mcp_server *server,
 			 const struct node *map)
 {
@@ -151,6 +183,8 @@ static void check_server(struct reading *reading, struct settings_mcp_server *se
 		report_add(reading->report, node_at(map, "accounts")->place,
 			   "move `accounts` to that upstream",
 			   "the server %s has the accounts of its upstream", server->name.at);
+	if (server->profile.len)
+		check_profile(reading, server, node_at(map, "profile")->place);
 	if (env && !command)
 		report_add(reading->report, env->place,
 			   "add command, or set the variables in the host's configuration",

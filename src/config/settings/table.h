@@ -343,6 +343,9 @@ int upstreams_inherit(struct reading *reading);
  */
 int profiles_yield(struct reading *reading);
 
+/* Once the actions are complete: set `without_key` on a run's upstreams. 0 or FAIL_MEMORY. */
+int profiles_protect_markers(const struct reading *reading);
+
 /* Once the actions are checked: set their `undeclared_as`. 0 or FAIL_MEMORY. */
 int profiles_adopt_undeclared(struct settings *settings);
 

@@ -117,6 +117,12 @@ const struct setting setting_mcp_rows[] = {
 	 .example = "{MAIL_KEY: {secret: mail_key}}",
 	 .help = "Environment variables for command. A value is a string, or {secret: NAME} for a "
 		 "stored secret."},
+	{.name = SERVER_PREFIX "profile",
+	 .kind = KIND_TEXT,
+	 .at = IN_SERVER(profile),
+	 .example = "gitea=git.example.com",
+	 .help = "A built-in profile for a wrapped server's own HTTP requests, as NAME or "
+		 "NAME=HOST. Its writes that take a marker are protected per content."},
 	{.name = SERVER_PREFIX "accounts",
 	 .kind = KIND_ACCOUNTS,
 	 .at = IN_SERVER(accounts),

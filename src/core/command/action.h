@@ -129,6 +129,9 @@ struct action {
 
 	enum action_contract contract;
 	bool is_key_optional; /* a profile's without an added rule: undeclared without a key */
+	/* Or NULL. A copy with `per: content`, which gets the requests without a key instead. */
+	const struct action *without_key;
+	bool is_implicit; /* it is such a copy */
 	struct rule_unique unique;
 	struct {
 		struct str *pointers; /* JSON pointers, in which a segment may be "*" */

@@ -454,6 +454,24 @@ static bool drop_action(struct request *request)
 	return true;
 }
 
+/* if_invalid: forward, for a request without a key. Its content is compared as it is. */
+static bool drop_fields(struct request *request)
+{
+	const struct action *action = request->policy.action;
+	struct action *copy;
+
+	if (!action || !action->is_implicit || !action->has_fields || action->mutation.len ||
+	    request->result.problem.problem == PROBLEM_OVERLOADED)
+		return false;
+	copy = arena_alloc(request->mem, sizeof(*copy));
+	if (!copy)
+		return false;
+	*copy = *action;
+	copy->has_fields = false;
+	request->policy.action = copy;
+	return true;
+}
+
 enum step step_recognise_finish(struct request *request)
 {
 	const struct request_result before = request->result;
@@ -468,7 +486,7 @@ enum step step_recognise_finish(struct request *request)
 	if (wrong)
 		return request_problem(request, PROBLEM_SIGNATURE_INVALID, wrong);
 	step = recognise(request);
-	if (step == STEP_ANSWER && drop_action(request)) {
+	if (step == STEP_ANSWER && (drop_action(request) || drop_fields(request))) {
 		request->result = before;
 		step = recognise(request);
 	}

@@ -20,6 +20,7 @@
 static bool needs_whole_body(const struct policy *policy, struct exchange *exchange);
 static bool wants_body(const struct policy *policy, const struct exchange *exchange,
 		       enum access access);
+static bool is_too_large(const struct policy *policy, const struct http_request *http);
 static bool is_read(const struct settings *settings, struct exchange *exchange);
 static bool is_protected(const struct policy *policy, const struct exchange *exchange);
 static void pass_write(struct worker *worker, struct exchange *exchange,
@@ -40,6 +41,8 @@ void declared_route(struct worker *worker, struct exchange *exchange, const stru
 		pass_begin(worker, exchange, action, access);
 	else if (is_protected(&policy, exchange))
 		http_face_begin(worker, exchange, action);
+	else if (action && action->without_key && !is_too_large(&policy, &exchange->request))
+		http_face_begin(worker, exchange, action->without_key);
 	else if (!holds_exist(settings) || !pass_hold(worker, exchange, &policy, route))
 		pass_write(worker, exchange, &policy);
 }
@@ -68,6 +71,11 @@ static bool needs_whole_body(const struct policy *policy, struct exchange *excha
 	return false;
 }
 
+static bool is_too_large(const struct policy *policy, const struct http_request *http)
+{
+	return http->framing == HTTP_LENGTH && http->length > policy->max_body;
+}
+
 /*
  * JSON may be a GraphQL query or begin an MCP session. A chunked body is not read for that, because
  * its end may wait for the response.
@@ -77,8 +85,7 @@ static bool wants_body(const struct policy *policy, const struct exchange *excha
 {
 	const struct http_request *http = &exchange->request;
 
-	if (exchange->is_collecting || !exchange_has_body(exchange) ||
-	    (http->framing == HTTP_LENGTH && http->length > policy->max_body))
+	if (exchange->is_collecting || !exchange_has_body(exchange) || is_too_large(policy, http))
 		return false;
 	if (policy->action)
 		return policy->action->is_key_optional && policy_token_in_body(policy);
