@@ -17,10 +17,9 @@
 	" This call differs in %.*s, and those values were discarded. If they matter, tell the "   \
 	"user."
 
-enum { RECENT_MS_MAX = 60 * 1000, TEXT_MAX = MCP_MESSAGE_MAX };
+enum { TEXT_MAX = MCP_MESSAGE_MAX };
 
 static struct str tell_model(struct mcp_call *call, struct str result, struct str stored);
-static int64_t age_ms(const struct request *request);
 /* Adds a first text item. */
 static struct str add_to_content(struct editor *editor, struct str result, struct str text);
 /* Adds a first member to structuredContent, unless that is no object or has one of this name. */
@@ -32,11 +31,10 @@ struct str mcp_notice_mark_replay(struct mcp_call *call, struct str result, stru
 	struct str discarded = request->decided.tolerated;
 	struct buf text;
 
-	if (request->decided.verdict != RETRY_REPLAY)
+	if (request->decided.verdict != RETRY_REPLAY || request->result.state == STATE_FAILED)
 		return result;
 	if (mcp_notice_is_for_model(call) &&
-	    (discarded.len || (request->declared && request->policy.action->unique.is_per_content &&
-			       age_ms(request) > RECENT_MS_MAX)))
+	    (discarded.len || (request->declared && request->policy.action->unique.is_per_content)))
 		return tell_model(call, result, stored);
 	if (!discarded.len)
 		return result;

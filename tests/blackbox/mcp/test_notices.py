@@ -92,14 +92,13 @@ def test_text_result_gains_no_structure(host: Host) -> None:
 
 
 @ages_results
-def test_result_is_old_after_a_minute(host: Host, clock: Clock) -> None:
+def test_replay_by_content_has_its_note_at_any_age(host: Host, clock: Clock) -> None:
     host.use(clock)
     client = connect(host, FOR_AN_HOUR)
     with clock.paused():
         post(client)
-        clock.advance(30)
-        assert post(client)['content'] == MADE['content']
-    clock.advance(210)
+        assert ' seconds ago' in note(post(client))
+    clock.advance(240)
     assert '4 minutes ago' in note(post(client)) and 'Call again' not in note(post(client)) and posts(host) == 1
 
 
