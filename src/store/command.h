@@ -286,7 +286,8 @@ enum client_report {
 
 	/* Only under `per: content`. */
 	REPORTS_SUCCESS,
-	REPORTS_REPEAT, /* that calling again makes a second write */
+	REPORTS_REPEAT,	 /* that calling again makes a second write */
+	REPORTS_UNKNOWN, /* under `hold`: that calling again may make one */
 };
 
 /* STORE_FIND. Out: also all of `operation`, `approval` and `view`. */

@@ -39,6 +39,8 @@ struct declared_lookup {
 		bool is_freed;	    /* by an operator */
 		bool is_recent;	    /* under `per: content`: a repeated tool call is refused once */
 		bool is_past_hold;  /* it has been unknown for store_declared.hold_ms */
+		bool is_untold;	    /* with that: a tool call must first be told of it */
+		int64_t commit_ms;  /* with that: how much longer that call should wait; or 0 */
 		bool is_unreported; /* a recent background failure that no client has had */
 		bool is_declared;   /* it has a version 2 business key: `key` */
 		struct hash key;

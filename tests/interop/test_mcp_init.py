@@ -82,14 +82,14 @@ def test_approvals_errors_and_confirmations(start, host, upstream):
     upstream.plan(ISSUES, answer(500, works=False), CREATED)
     assistant.request('gitlab/create_issue', input=issue)
     assert len(upstream.seen(ISSUES)) == 1
-    assert outcome(assistant.request('gitlab/create_issue', input=issue)) == 'created'
+    assert [outcome(assistant.request('gitlab/create_issue', input=issue)) for _ in range(2)] == [
+        'possible-repeat', 'created']
     assert upstream.effects(ISSUES) == 1
 
     for count, is_error in enumerate([False, True], 1):
         assert assistant.request('cloud/deploy', input={'isError': is_error}, answer='decline')['questions'] == 1
-        if not is_error:
-            refused = assistant.request('cloud/deploy', input={'isError': is_error}, answer='accept')
-            assert operation(refused)['problem'] == 'possible-repeat'
+        refused = assistant.request('cloud/deploy', input={'isError': is_error}, answer='accept')
+        assert operation(refused)['problem'] == 'possible-repeat'
         accepted = assistant.request('cloud/deploy', input={'isError': is_error}, answer='accept')
         assert (accepted['questions'], text(accepted)) == (1, 'Deployed.')
         assert (host.home / 'deployed').read_text() == 'done\n' * count

@@ -71,7 +71,8 @@ class Simulation(unittest.TestCase):
         summary = self.assert_passes('--finish', '--count', 200)
         for part in ('finish: resends again', 'is promised to a retry', 'stops a resend',
                      'command: dismiss', 'file: is changed', 'a tool finds nothing', 'gets the failure',
-                     'hold: a retry is held', 'is sent with its idempotency key', 'error needs no operator'):
+                     'hold: a retry is held', 'a tool call is refused once',
+                     'is sent with its idempotency key', 'error needs no operator'):
             self.assertIn(part, summary)
 
     def test_seed_prints_the_same_history_twice(self):

@@ -312,11 +312,10 @@ static void print_result(struct draft *draft)
 		puts("Only an identical call from the same project is a retry, so a reworded one "
 		     "runs.");
 	if (draft->has_no_hold)
-		printf("A retry after a tool's error is sent, %s.\n",
-		       draft->has_hold ? "unless its hold or an approval delays it"
-				       : "as it is without the gateway");
+		printf("After a tool's error, a retry is refused %s, and then sent.\n",
+		       draft->has_hold ? "once or during its hold" : "once");
 	if (draft->has_default_hold)
-		puts("A tool's error holds its retry for a minute; with --hold 0s it is sent at "
+		puts("A tool's error holds its retry for a minute; --hold 0s refuses it only "
 		     "once.");
 	else if (draft->has_hold && !draft->has_no_hold)
 		puts("After a tool's error, a retry is refused until its hold has passed.");

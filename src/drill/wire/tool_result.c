@@ -79,7 +79,7 @@ static int error_status(struct str operation)
 	     span_is(outcome, "replayed") || span_is(outcome, "reused")))
 		return SUCCEEDED;
 	if (span_is(outcome, "unknown") || span_is(outcome, "running") ||
-	    span_is(outcome, "queued"))
+	    span_is(outcome, "queued") || span_is(SPAN_AT(operation, "problem"), "possible-repeat"))
 		return UNDECIDED;
 	return span_is(outcome, "not_sent") || span_is(outcome, "locked") ? RETRYABLE : REJECTED;
 }

@@ -98,6 +98,8 @@ struct face {
 	void (*on_wait)(struct request *request);
 	/* Optional. Has the client cancelled, or closed its side? It may still read a response. */
 	bool (*has_left)(const struct request *request);
+	/* Optional. Will the client get its server's own error in place of outcome-unknown? */
+	bool (*relays_error)(const struct request *request);
 	/* Optional, before a replay. True: it will call flow_wake(), and is then called again. */
 	bool (*review)(struct request *request);
 	/* Presents the result. flow_delivered() follows, even if the client has gone. */

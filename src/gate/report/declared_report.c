@@ -284,6 +284,9 @@ static const char *way_out(const struct request *request)
 		return differs_in(request, request->decided.differing,
 				  way_out_of_difference(request));
 	case PROBLEM_POSSIBLE_REPEAT:
+		if (request->result.state == STATE_UNKNOWN)
+			return "It repeated a call whose outcome is unknown, and was refused once. "
+			       "A further identical call is sent, and may make a second write";
 		return "It repeated a call that had returned a result, and was refused once. "
 		       "A further identical call is sent";
 	case PROBLEM_KEY_REUSED:

@@ -225,6 +225,13 @@ static bool has_left(const struct request *request)
 	return mcp_call_is_abandoned(request->owner);
 }
 
+static bool relays_error(const struct request *request)
+{
+	const struct mcp_call *call = request->owner;
+
+	return call->response_kind || (call->http && call->http->relayed.status);
+}
+
 static const struct face face = {
 	.before_step = before_step,
 	.collect = flow_wake_soon,
@@ -232,6 +239,7 @@ static const struct face face = {
 	.write_lines = write_lines,
 	.on_wait = on_wait,
 	.has_left = has_left,
+	.relays_error = relays_error,
 	.review = mcp_report_review,
 	.answer = answer,
 	.log_begin = log_call,

@@ -89,10 +89,16 @@ static struct str first_line(struct str text)
 	return str_cut(text, str_find(text, '\n'));
 }
 
+static bool tells_unknown(const struct mcp_call *call, enum problem problem)
+{
+	return problem_is_unknown(problem) ||
+	       (problem == PROBLEM_POSSIBLE_REPEAT && call->request->result.state == STATE_UNKNOWN);
+}
+
 /* Why the write is unknown, unless the problem's detail has the probe's reason; or empty. */
 static struct str reason_of(const struct mcp_call *call, enum problem problem)
 {
-	return problem_is_unknown(problem) && !call->request->probe_doubt.len
+	return tells_unknown(call, problem) && !call->request->probe_doubt.len
 		       ? call->request->command.operation.reason
 		       : STR("");
 }
@@ -117,15 +123,15 @@ static struct str write_facts(struct buf *out, struct mcp_call *call,
 	if (!result->problem.ends_by_itself &&
 	    !str_contains(str_from(result->problem.detail), reason_of(call, problem)))
 		mcp_write_detail(out, "Reason", reason_of(call, problem));
-	if (problem == PROBLEM_POSSIBLE_REPEAT) {
+	if (tells_unknown(call, problem) || result->outcome == OUTCOME_NOT_SENT) {
+		quoted = mcp_quote_last_error(call);
+		is_own = request->is_maker || request->forward.status;
+	} else if (problem == PROBLEM_POSSIBLE_REPEAT) {
 		quoted = quote(call, &request->command.operation.answer);
 		if (!request->command.operation.answer.is_kept) {
 			buf_printf(out, "\nIts result is not stored.");
 			mcp_write_detail(out, "Reference", request->command.operation.reference);
 		}
-	} else if (problem_is_unknown(problem) || result->outcome == OUTCOME_NOT_SENT) {
-		quoted = mcp_quote_last_error(call);
-		is_own = request->is_maker || request->forward.status;
 	}
 	if (quoted.len)
 		buf_printf(out,

@@ -94,7 +94,7 @@ static int settle_row(struct ledger *ledger, struct store_command *command,
 	if (r == 0)
 		r = unsent_follow(ledger, command, record, &rule);
 	if (r == 0 && command->move.has_client) {
-		rule.flags |= RULE_REPORTED;
+		rule.flags = (rule.flags | RULE_REPORTED) & ~(unsigned)RULE_REPEAT_REFUSED;
 		r = ledger_put_rule(ledger, record, &rule);
 	}
 	if (r == 0 && !(rule.flags & RULE_SUSPENDED) &&

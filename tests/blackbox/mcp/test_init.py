@@ -150,12 +150,12 @@ def test_a_terminal_is_asked_which_tools(user):
 @pytest.mark.every_case
 @pytest.mark.parametrize('installs', ['y', 'n'])
 def test_alone_in_a_terminal_it_offers_to_install(user, installs):
-    """After a tool's error, the repeated call then runs at once."""
+    """After a tool's error, the repeated call is refused once."""
     host_file = user.add(hub=user.server('hub'))
     before = host_file.read_text()
     ran = user.answer(['y', '1 2', '2', installs])
     assert [action['unique']['hold'] for action in user.actions().values()] == ['0s', '1m']
-    assert "A retry after a tool's error is sent, unless its hold or an approval delays it.\n" in ran.stdout
+    assert "After a tool's error, a retry is refused once or during its hold, and then sent.\n" in ran.stdout
     if installs == 'n':
         assert host_file.read_text() == before
         user.run(*ran.stdout.splitlines()[-1].split()[1:], '--yes')
@@ -163,7 +163,7 @@ def test_alone_in_a_terminal_it_offers_to_install(user, installs):
     host = Client([entry['command'], *entry['args']], env=user.env)
     try:
         error = {'result': {'isError': True, 'content': [{'type': 'text', 'text': 'not_in_channel'}]}}
-        assert [host.call(reply=error)['content'] for _ in range(2)] == [error['result']['content']] * 2
+        assert [outcome(host.call(reply=error)) for _ in range(3)] == ['unknown', 'possible-repeat', 'unknown']
     finally:
         host.close()
     assert user.methods('hub').count('tools/call') == 2

@@ -661,6 +661,8 @@ void contract_check_response(struct submission *request)
 		rules_check_wait(request);
 	if (request->action->is_native && request->status == 202)
 		count("background: a write is acknowledged");
+	else if (is_repeat_refusal(request) && has_state(request, "unknown"))
+		hold_check_refusal(request);
 	else if (is_per_content(request) && is_repeat_refusal(request))
 		content_check_refusal(request);
 	else if (is_cap_refusal(request))

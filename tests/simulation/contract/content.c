@@ -70,7 +70,7 @@ static bool may_have_lost_commit(const struct submission *write, const struct su
 }
 
 /* The gateway errs towards a retry if its store fails, or another client leaves at that moment. */
-static bool may_be_unrecorded(const struct submission *write, const struct submission *answer)
+bool content_may_be_unrecorded(const struct submission *write, const struct submission *answer)
 {
 	for_each_submission (each) {
 		int64_t left = was_cut_off(each) ? each->ended : each->left;
@@ -93,7 +93,8 @@ static bool was_given_before(const struct submission *write, const struct submis
 		if (each->result == write && each->is_success &&
 		    is_before(each->answered, request) &&
 		    (has_state(each, "completed") || each->status == 202) &&
-		    !is_other_caller(write, each, POSSIBLY) && !may_be_unrecorded(write, each))
+		    !is_other_caller(write, each, POSSIBLY) &&
+		    !content_may_be_unrecorded(write, each))
 			return true;
 	}
 	return false;
@@ -198,7 +199,7 @@ static bool needs_refusal(const struct submission *write, const struct submissio
 		/* Another call can also have taken the key, or missed its refusal. */
 		if (how == POSSIBLY
 			    ? is_refused && is_before(each->answered, request) &&
-				      !may_be_unrecorded(write, each)
+				      !content_may_be_unrecorded(write, each)
 			    : may_have_missed(each, write->revealed) ||
 				      (each->ended >= write->revealed && each->result != write))
 			return false;

@@ -14,7 +14,7 @@
 
 /* The configuration. Periods are short, because each simulated second costs real time. */
 enum { SEND_TIMEOUT_MS = 100, PROBE_SETTLE_MS = 300, KEY_MS = 2000, STORED_RESPONSE_MAX = 1024 };
-enum { OUTBOX_ATTEMPTS = 3, FAILURES_TO_PAUSE = 3 };
+enum { TOOL_WAIT_MS = 150, OUTBOX_ATTEMPTS = 3, FAILURES_TO_PAUSE = 3 };
 enum { REQUESTS_MAX = 512, QUEUE_MAX = 16, USER_COUNT = 3, NOBODY = -1 };
 enum { ROUNDING_MS = 3, BUDGET_TOTAL = 4, GIVE_UP_MS = 200, CAP_LIST_COUNT = 6 };
 enum { REACTION_MS = 15 }; /* within which an undisturbed gateway has acted on a message */
@@ -487,6 +487,8 @@ bool content_holds_key(const struct submission *write, const struct submission *
 bool content_has_key_ended(const struct submission *write, const struct submission *request);
 /* Can a stored write have the request's idempotency key? */
 bool content_may_repeat_key(const struct submission *request);
+/* Can the store lack the record that this answer was given? */
+bool content_may_be_unrecorded(const struct submission *write, const struct submission *answer);
 bool is_repeat_refusal(const struct submission *request);
 void content_check_arrival(const struct submission *request);
 void content_check_refusal(const struct submission *request);
@@ -522,6 +524,8 @@ bool hold_may_have_superseded(struct str operation);
 bool hold_may_leave_to_client(struct str operation);
 void hold_check_arrival(const struct submission *request);
 void hold_check_response(const struct submission *request);
+/* It got possible-repeat for an unknown write. */
+void hold_check_refusal(const struct submission *request);
 
 /* progress.c */
 

@@ -422,11 +422,11 @@ const char *file_text(int flags)
 		"proxy: {listen: '127.0.0.1:8082'}\n"
 		"undeclared: %s\n"
 		"outbox: {first_pause: 100ms, attempts: %d}\n"
-		"mcp: {wait: 150ms}\n"
+		"mcp: {wait: %dms}\n"
 		"tokens: {max_wait: %dms, retention: %s, tombstones: %dms%s}\n"
 		"accounts: {from: key%s}\n"
 		"upstreams: {default: {url: 'http://%s%s', timeout: %dms%s%s%s}}\n",
-		flags & KEYED ? "keyed" : "record", OUTBOX_ATTEMPTS, max_wait_ms(),
+		flags & KEYED ? "keyed" : "record", OUTBOX_ATTEMPTS, TOOL_WAIT_MS, max_wait_ms(),
 		flags & KEYED ? "forever" : text_of("%dms", contract.key_ms / 2).at,
 		contract.key_ms, flags & IGNORES_WORKER ? ", ignore_headers: [X-Worker]" : "",
 		flags & TENANT_IN_KEY ? ", tenant_headers: [X-Branch]" : "", file_host(flags),

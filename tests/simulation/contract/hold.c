@@ -8,6 +8,8 @@
 
 static const char overlong[] = "49. After `hold`, a retry is sent";
 static const char resent[] = "50. A write that `hold` has let another follow is never resent";
+static const char untold[] = "51. A tool call follows an unknown write once its caller was told";
+static const char hasty[] = "52. That refusal waits for a late commit";
 
 /* From now(); INT64_MAX if it has certainly not been unknown. */
 static int64_t unknown_from(const struct submission *write)
@@ -65,11 +67,84 @@ static bool has_other_operation(const struct submission *a, const struct submiss
 	return a->operation.len && b->operation.len && !str_equal(a->operation, b->operation);
 }
 
+/* The tool's own error has the problem only in its _meta, which no model reads. */
+static bool is_telling(const struct submission *request)
+{
+	return names(request, "Counterfoil: outcome-unknown") || is_repeat_refusal(request);
+}
+
+/* A client without a response may have been told, if the gateway thought it still waiting. */
+static bool may_have_been_told(const struct submission *write, const struct submission *request)
+{
+	int64_t from = unknown_from(write);
+
+	for_each_submission (each) {
+		bool is_lost = !each->answered && (!each->left || noticed(each->left) >= from ||
+						   each->faults->option[DISCONNECT]);
+
+		if (each == request || !has_same_key(write, each, POSSIBLY) ||
+		    MAX(each->began, from) > noticed(request->began))
+			continue;
+		if (is_lost || (is_telling(each) && each->ended >= from &&
+				(each->ended <= noticed(request->began) || !is_undisturbed())))
+			return true;
+	}
+	return false;
+}
+
+/* Is it certainly unknown, and the newest write that the request's caller has with this key? */
+static bool is_newest_unknown(const struct submission *write, const struct submission *request)
+{
+	for_each_submission (each) {
+		if (each != request && each != write && has_same_key(each, write, POSSIBLY) &&
+		    (each->arrived > write->arrived || each->approved.is_sent ||
+		     (!each->arrivals && !is_turned_away(each) &&
+		      (!each->ended || each->ended >= write->after.began))))
+			return false;
+	}
+	return write->after.lost && write->arrivals == 1 && !write->is_revealed &&
+	       write->arrived < request->arrived && !write->after.stopped.is_sent &&
+	       !write->freed.is_sent && !is_other_caller(write, request, POSSIBLY) &&
+	       had_setting(write, CERTAINLY) && !(request->some_file & NO_SETTING) &&
+	       !contract.has_jumped;
+}
+
+void hold_check_refusal(const struct submission *request)
+{
+	const struct submission *write = NULL;
+	bool may_be_due = false;
+
+	for_each_submission (each) {
+		may_be_due |= has_same_key(each, request, POSSIBLY) &&
+			      hold_may_have_passed(each, request);
+		if (each->arrivals && str_equal(each->operation, request->operation))
+			write = each;
+	}
+	count("hold: a tool call is refused once");
+	if (!contract.has_tools || !may_be_due || request->arrivals)
+		violate(untold,
+			text_of("no unknown write is a reason to refuse #%d", request->number));
+	if (!write || write->arrivals != 1 || write->after.stopped.is_sent || !is_undisturbed())
+		return;
+	for_each_submission (each) {
+		if (is_telling(each) && str_equal(each->operation, request->operation) &&
+		    is_before(each->answered, request) && !content_may_be_unrecorded(write, each))
+			violate(untold, text_of("#%d has been told already", each->number));
+	}
+	if (write->after.lost && !contract.gained && !contract.lost &&
+	    now() + ROUNDING_MS * MS < MIN(2 * unknown_from(write) - write->after.began,
+					   request->began + TOOL_WAIT_MS * MS))
+		violate(hasty, text_of("#%d may still commit", write->number));
+}
+
 void hold_check_arrival(const struct submission *request)
 {
 	for_each_submission (each) {
 		if (each == request || !has_same_key(each, request, CERTAINLY))
 			continue;
+		if (contract.has_tools && is_newest_unknown(each, request) &&
+		    !may_have_been_told(each, request))
+			violate(untold, text_of("#%d repeats #%d", request->number, each->number));
 		if (each->was_unclear && !each->is_revealed && !each->after.stopped.is_sent)
 			count(each->key && each->key == request->key
 				      ? "hold: a retry is sent with its idempotency key"

@@ -25,6 +25,7 @@ enum {
 	RETRYABLE = W(UNSENT) | W(FAILED) | W(DENIED),
 
 	NOT_OWN = ANY & ~R(OWN),
+	SAME_CALLER = R(IDENTICAL) | R(CHANGED),
 	SAME_CONTENT = R(IDENTICAL) | R(OTHER_CALLER),
 	OTHER_CALLERS = R(OTHER_CALLER) | R(UNRELATED),
 };
@@ -48,6 +49,10 @@ static const struct row {
 	{BUSINESS,    RETRYABLE,    NOT_OWN,           0,               RETRY_SEND},
 	{BUSINESS,    DONE,         R(IDENTICAL),      IF_RECENT,       RETRY_POSSIBLE_REPEAT},
 	{BUSINESS,    DONE,         NOT_OWN,           IF_RECENT,       RETRY_SEND},
+
+	/* After `hold` it is free too, but a tool call is first told that its write is unknown. */
+	{BUSINESS,    W(UNKNOWN),   SAME_CALLER,       IF_MAY_COMMIT,   RETRY_AWAIT_COMMIT},
+	{BUSINESS,    W(UNKNOWN),   SAME_CALLER,       IF_UNTOLD,       RETRY_POSSIBLE_REPEAT},
 
 	/* An idempotency key stays with its first request, except in these cases. */
 	{IDEMPOTENCY, W(UNSENT),    R(OTHER_CALLER),   0,               RETRY_SEND},
@@ -111,7 +116,8 @@ enum retry_verdict retry_decide(const struct retry_facts *facts)
 bool retry_waits(enum retry_verdict verdict)
 {
 	return verdict == RETRY_AWAIT_RESPONSE || verdict == RETRY_AWAIT_DISPATCH ||
-	       verdict == RETRY_AWAIT_APPROVAL || verdict == RETRY_RECOVER;
+	       verdict == RETRY_AWAIT_APPROVAL || verdict == RETRY_AWAIT_COMMIT ||
+	       verdict == RETRY_RECOVER;
 }
 
 bool retry_may_see_write(enum retry_request request)

@@ -55,6 +55,13 @@ enum retry_condition {
 	 * is the first tool call since then, and that client may have timed out without saying so.
 	 */
 	IF_RECENT = 1 << 12,
+
+	/* The write's `hold` has passed, but the request is a tool call that arrived before its
+	 * caller got outcome-unknown or possible-repeat. The tool's own error says neither. */
+	IF_UNTOLD = 1 << 13,
+	/* Only with that: the write has been unknown for less time than its call took. An API that
+	 * timed out may still commit it, so the request waits, within mcp.wait. */
+	IF_MAY_COMMIT = 1 << 14,
 };
 
 struct retry_facts {
@@ -78,6 +85,7 @@ enum retry_verdict {
 	RETRY_AWAIT_DISPATCH, /* operation-queued */
 	RETRY_AWAIT_APPROVAL, /* approval-pending */
 	RETRY_AWAIT_JOB,      /* response-not-retained */
+	RETRY_AWAIT_COMMIT,   /* possible-repeat */
 	RETRY_RECOVER,	      /* outcome-unknown; it first starts a probe or resend, if it can */
 
 	/* It gets the write's result. */

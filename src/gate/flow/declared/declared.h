@@ -31,8 +31,9 @@ struct declared_write {
 
 	/* ../retry/business_key.c */
 	struct store_declared claim;
-	struct str credentials; /* for the next claim */
-	bool has_renewed;	/* a stored request has been offered them */
+	struct str credentials;	    /* for the next claim */
+	bool has_renewed;	    /* a stored request has been offered them */
+	struct operation_id untold; /* the write that its wait under IF_UNTOLD was set for */
 
 	/* delivery.c */
 	enum client_report stored_report; /* what the store may say that its client has had */

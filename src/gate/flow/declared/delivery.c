@@ -8,6 +8,7 @@
 
 #include "base/err.h"
 #include "gate/flow/declared/declared.h"
+#include "gate/flow/declared/wording.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -98,6 +99,16 @@ void delivery_add_to_settlement(struct request *request)
 	begin_report(request, REPORTS_SUCCESS);
 }
 
+/* Does its answer tell a tool's caller that the write is unknown, and that a repeat is sent? */
+static bool tells_unknown(const struct request *request)
+{
+	enum problem problem = request->result.problem.problem;
+
+	return request->input.is_tool_call && request->result.has_operation &&
+	       (problem_is_unknown(problem) || problem == PROBLEM_POSSIBLE_REPEAT) &&
+	       wording_has_hold(request) && !request->face->relays_error(request);
+}
+
 static enum client_report report_of_answer(const struct request *request)
 {
 	const struct request_result *result = &request->result;
@@ -106,8 +117,8 @@ static enum client_report report_of_answer(const struct request *request)
 			    (request->is_claimed && request->policy.transport &&
 			     result->problem.problem == PROBLEM_RESPONSE_NOT_RETAINED);
 
-	if (!has_client(request))
-		return REPORTS_NOTHING;
+	if (tells_unknown(request))
+		return REPORTS_UNKNOWN;
 	if (result->problem.problem == PROBLEM_POSSIBLE_REPEAT)
 		return REPORTS_REPEAT;
 	return has_response && record_is_done(&request->command.operation) ? REPORTS_SUCCESS
@@ -186,13 +197,13 @@ static bool precedes_answer(struct request *request)
 	if (request->must_settle)
 		return own->stored_report && request->step == STEP_SETTLE &&
 		       request->may_be_settled;
-	if (!own->stored_report && !write->is_per_content)
+	if (!own->stored_report && !write->is_per_content && !tells_unknown(request))
 		return false;
-	report = report_of_answer(request);
+	report = has_client(request) ? report_of_answer(request) : REPORTS_NOTHING;
 	if (!report)
 		return own->stored_report != REPORTS_NOTHING;
 	if (!own->stored_report &&
-	    (!(report == REPORTS_REPEAT ? write->was_repeat_refused : write->is_reported) ||
+	    (!(report == REPORTS_SUCCESS ? write->is_reported : write->was_repeat_refused) ||
 	     is_in_doubt(request, report)))
 		return true;
 	written_us = swap_entry(request, &write->id, report, NOT_WRITTEN,
@@ -234,9 +245,7 @@ enum step step_deliver_start(struct request *request)
 
 	own->stored_report = REPORTS_NOTHING;
 	if (!stored)
-		begin_report(request, request->result.problem.problem == PROBLEM_POSSIBLE_REPEAT
-					      ? REPORTS_REPEAT
-					      : REPORTS_SUCCESS);
+		begin_report(request, report_of_answer(request));
 	arena_init(&own->report_mem, INT32_MAX); /* the response was bounded when it was stored */
 	find = arena_alloc(&own->report_mem, sizeof(*find));
 	if (!find)

@@ -1,5 +1,6 @@
 /*
- * Whether a client has been given the result of a write that is unique per content.
+ * Whether a client has been given the result of a write that is unique per content, and whether a
+ * tool's caller has been told of its success or unknown outcome.
  *
  * The store records that before the response is written, so that the client's next request is a new
  * write on any gateway. The sender's settlement does so, and any other request in STEP_DELIVER.

@@ -25,7 +25,9 @@
 #define CHECK_UNCHANGED "Check first whether it was made. Do not change its arguments"
 #define IN_SECONDS	" in %d s or later"
 #define MAY_BE_SENT	"This write may have been made, or may still be sent. " RETRY_UNCHANGED
-#define NOT_BY_ITSELF	"The gateway will not send the write by itself."
+#define RUNNING_CALL                                                                               \
+	"This write is still in progress. Calling again, unchanged, waits for its result."
+#define NOT_BY_ITSELF "The gateway will not send the write by itself."
 
 enum { LEAD_MAX = 1024, HOUR_MS = 60 * 60 * 1000 };
 
@@ -326,22 +328,6 @@ static const char *lead_of_approval(const struct request *request)
 		.at;
 }
 
-/* A model has no clock, so it also gets the duration. */
-static const char *lead_of_running_call(const struct request *request)
-{
-	int64_t now_ms = env_wall_ms(request->loop->env);
-	int64_t since_ms = request->result.changed_ms ? request->result.changed_ms : now_ms;
-	char since[25];
-
-	time_format(since_ms, since);
-	return arena_printf(
-		       request->mem,
-		       "This write is still in progress, since %s (%lld s ago). " RETRY_UNCHANGED
-		       " " CHECK_FIRST,
-		       since, (long long)(MAX(now_ms - since_ms + 500, 0) / 1000))
-		.at;
-}
-
 /* NULL: the request was not sent, and its advice says the rest. */
 static const char *lead_of(const struct request *request, const struct request_result *result)
 {
@@ -363,8 +349,7 @@ static const char *lead_of(const struct request *request, const struct request_r
 	case PROBLEM_APPROVAL_PENDING:
 		return lead_of_approval(request);
 	case PROBLEM_OPERATION_RUNNING:
-		return request->input.is_tool_call ? lead_of_running_call(request)
-						   : fixed_lead(problem);
+		return request->input.is_tool_call ? RUNNING_CALL : fixed_lead(problem);
 	case PROBLEM_KEY_EXPIRED:
 	case PROBLEM_HEADERS_CHANGED:
 		return lead_by_state(request, STATE_UNKNOWN);

@@ -69,6 +69,22 @@ static void reset_claim(struct request *request)
 	claim->lists_target = false;
 }
 
+/* The call's wait is set when it first meets the write. Only mcp.wait limits it, not max_wait. */
+static unsigned untold_conditions(struct request *request, const struct declared_hit *hit)
+{
+	int64_t waited_ms;
+
+	if (!hit->is_untold)
+		return 0;
+	if (!operation_id_equal(&request->declared->untold, &hit->record->id)) {
+		waited_ms = (env_monotonic_us(request->loop->env) - request->input.began_us) / 1000;
+		request->declared->untold = hit->record->id;
+		request->wait_until_ms = request->loop->now_ms +
+					 MIN(hit->commit_ms, request->input.wait_ms - waited_ms);
+	}
+	return IF_UNTOLD | (step_wait_is_wished(request) ? IF_MAY_COMMIT : 0u);
+}
+
 static void describe_match(struct request *request, struct retry *retry)
 {
 	const struct declared_match *match = &retry->match;
@@ -80,6 +96,7 @@ static void describe_match(struct request *request, struct retry *retry)
 	retry->facts.request = relation_of(match);
 	retry->facts.conditions =
 		(hit->is_unreported ? IF_UNREPORTED : 0u) | (hit->is_recent ? IF_RECENT : 0u) |
+		untold_conditions(request, hit) |
 		(hit->write == WRITE_UNSENT && fits_operation(request, hit) ? IF_CONTINUABLE : 0u);
 	request->decided.write = hit->record->id;
 	request->decided.is_keyed_retry = match->is_keyed_retry;
@@ -253,6 +270,10 @@ static void judge_by_arrival(struct request *request, struct declared_lookup *lo
 	struct declared_hit *hit = &lookup->hit;
 	const struct store_operation *write = hit->record;
 
+	hit->is_untold = hit->is_untold && request->input.is_tool_call &&
+			 (!arrival->was_repeat_refused || !write->was_repeat_refused ||
+			  !operation_id_equal(&arrival->write, &write->id) ||
+			  delivery_is_later(request, &write->id, REPORTS_UNKNOWN));
 	if (!is_live_content_write(hit) || hit->is_past_hold)
 		return;
 	hit->holds_key |=
@@ -310,7 +331,7 @@ static int compare(struct request *request, const struct declared_lookup *lookup
 static int rank_of(const struct declared_hit *hit)
 {
 	if (!hit || !hit->holds_key)
-		return hit && (hit->is_unreported || hit->is_recent);
+		return hit && (hit->is_unreported || hit->is_recent || hit->is_untold);
 	if (write_may_happen(hit->write) || hit->write == WRITE_FORBIDDEN)
 		return 3;
 	return hit->write == WRITE_UNSENT ? 2 : 1;
@@ -331,6 +352,13 @@ static bool is_better(const struct declared_match *match, const struct declared_
 	if (!rank || rank != rank_of(best->hit))
 		return rank > rank_of(best->hit);
 	return match->hit->is_declared && is_retry_of(match) && !is_retry_of(best);
+}
+
+/* After its `hold`, a write stops only a tool call of its own caller, until that has been told. */
+static bool is_passed(const struct declared_match *match)
+{
+	return match->hit->is_past_hold &&
+	       !(match->hit->is_untold && match->sender.relation == SENDER_SAME);
 }
 
 static int find_match(struct request *request, struct declared_match *out, bool *out_reuses)
@@ -362,7 +390,7 @@ static int find_match(struct request *request, struct declared_match *out, bool 
 		if (match.has_other_key)
 			*out_reuses |= is_by_key && write_may_happen(match.hit->write);
 		else if ((!is_by_key || !match.hit->is_declared || match.is_keyed_retry) &&
-			 !match.hit->is_past_hold && is_better(&match, out))
+			 !is_passed(&match) && is_better(&match, out))
 			*out = match;
 	}
 	return 0;

@@ -179,9 +179,30 @@ static enum step refuse_other_task(struct request *request)
 		      "new key for a different write.");
 }
 
+static enum step refuse_after_error(struct request *request)
+{
+	struct problem_facts *problem = &request->result.problem;
+
+	refuse(request, OUTCOME_REFUSED, PROBLEM_POSSIBLE_REPEAT, NULL);
+	problem->has_advice = true;
+	problem->advice = ADVICE_SAME_KEY;
+	problem->lead =
+		arena_printf(request->mem,
+			     "An identical call failed, but may have made its write, so this call "
+			     "was not sent. "
+			     "Check now whether the write was made. Calling again sends the "
+			     "call%s, and makes a "
+			     "second write if the first made one.",
+			     request->command.operation.is_asked ? " after a new approval" : "")
+			.at;
+	return STEP_ANSWER;
+}
+
 /* The face quotes the response, which may be an error or a declined confirmation. */
 static enum step refuse_once(struct request *request)
 {
+	if (request->result.state == STATE_UNKNOWN)
+		return refuse_after_error(request);
 	refuse(request, OUTCOME_REFUSED, PROBLEM_POSSIBLE_REPEAT,
 	       "Do that only if a second one is wanted, or if the result says that nothing was "
 	       "done.");
@@ -236,6 +257,8 @@ static enum step next_step(struct request *request, const struct retry *retry)
 		return step_approve_or_wait(request);
 	case RETRY_AWAIT_JOB:
 		return step_wait_is_wished(request) ? STEP_WAIT : not_retained(request);
+	case RETRY_AWAIT_COMMIT:
+		return STEP_WAIT;
 	case RETRY_RECOVER:
 		return retry_recover(request);
 	case RETRY_REPLAY:

@@ -55,6 +55,20 @@ void content_keys_judge(struct ledger *ledger, const struct store_operation *rec
 		hit->holds_key = now_ms < content_keys_end_ms(record, rule);
 }
 
+/* Whether the caller was told depends on when its request arrived, which the worker knows. */
+static void judge_telling(struct ledger *ledger, const struct store_declared *declared,
+			  struct declared_hit *hit)
+{
+	const struct store_operation *record = hit->record;
+	int64_t age_ms;
+
+	if (!hit->is_past_hold || hit->is_freed || record->is_followed)
+		return;
+	age_ms = MAX(gap_lapse_now(ledger, record) - record->updated_ms, 0);
+	hit->is_untold = age_ms < declared->hold_ms + HOUR_MS;
+	hit->commit_ms = MAX(record->updated_ms - record->sent_ms - age_ms, 0);
+}
+
 /* Without a duration the clock does not matter, even if it was set back. */
 void content_keys_judge_hold(struct ledger *ledger, const struct store_declared *declared,
 			     struct declared_hit *hit)
@@ -66,6 +80,7 @@ void content_keys_judge_hold(struct ledger *ledger, const struct store_declared 
 		(!declared->hold_ms ||
 		 time_add(record->updated_ms, declared->hold_ms) <= gap_lapse_now(ledger, record));
 	hit->holds_key &= !hit->is_past_hold;
+	judge_telling(ledger, declared, hit);
 }
 
 int content_keys_read_open_end(struct ledger *ledger, const struct store_operation *record,

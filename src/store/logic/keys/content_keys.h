@@ -21,7 +21,10 @@ int content_keys_read_open_end(struct ledger *ledger, const struct store_operati
 void content_keys_judge(struct ledger *ledger, const struct store_operation *record,
 			const struct ledger_rule *rule, struct declared_hit *hit);
 
-/* After that, for a claim: sets hit->is_past_hold, with which the write no longer holds its key. */
+/*
+ * After that, for a claim: sets hit->is_past_hold, with which the write no longer holds its key,
+ * and hit->is_untold and hit->commit_ms.
+ */
 void content_keys_judge_hold(struct ledger *ledger, const struct store_declared *declared,
 			     struct declared_hit *hit);
 

@@ -12,9 +12,17 @@ from .rules_content import PER_CONTENT, is_sent_again, succeeds_without_a_client
 NO_HOLD = PER_CONTENT | {'hold': '0s'}
 
 
+def is_told(job: Job, **options: object) -> None:
+    """A tool's own error does not say that the write may have been made, so the next call is refused."""
+    if 'mcp' in job.entrance.features:
+        job.is_refused('possible-repeat', 'Check now', 'Calling again sends', **options)
+
+
 @row(unique=NO_HOLD)
 def hold_0s_sends_the_retry_of_an_unknown_write(job: Job) -> None:
-    first, second = job.gets(500), job.gets(502, token=RENEWED)
+    first = job.gets(500)
+    is_told(job)
+    second = job.gets(502, token=RENEWED)
     third = job.is_sent()
     assert [job.show(each)['state'] for each in (first, second, third)] == ['unknown', 'unknown', 'completed']
     assert first.operation in json.dumps(job.show(second)) and second.operation in json.dumps(job.show(third))
@@ -36,6 +44,7 @@ def hold_0s_tells_the_first_request_that_its_retry_is_sent(job: Job) -> None:
 def hold_passes_the_idempotency_key_to_the_new_write(job: Job) -> None:
     unknown = job.gets(500, key=(key := new_key()))
     job.is_refused('key-reused', key=key, amount=50)
+    is_told(job, key=key)
     made = job.is_sent(key=key)
     assert job.is_replayed(made, key=key).operation == made.operation != unknown.operation
     job.resolve(unknown, '--happened')
@@ -45,6 +54,7 @@ def hold_passes_the_idempotency_key_to_the_new_write(job: Job) -> None:
 @row(unique=NO_HOLD)
 def hold_passes_the_idempotency_key_to_another_task(job: Job) -> None:
     unknown = job.gets(500, key=(key := new_key()))
+    is_told(job, key=key, task='another')
     made = job.is_sent(key=key, task='another')
     assert unknown.operation in json.dumps(job.show(made))
     job.is_replayed(made, key=key)
@@ -63,6 +73,10 @@ def hold_0s_sends_one_of_the_retries_that_waited(job: Job) -> None:
     job.is_sent(amount=50)
     assert job.writes() == 2 and finish().is_error
     results = [read() for read in retries]
+    if 'mcp' in job.entrance.features:
+        assert [each.problem for each in results] == ['possible-repeat'] * 4 and job.writes() == 2
+        job.is_sent()
+        return
     assert [each.body for each in results] == [job.bank.writes[-1][1].body] * 4 and job.writes() == 3
 
 
@@ -86,6 +100,7 @@ def hold_needs_another_approval_and_never_resends_the_first_write(job: Job) -> N
     job.bank.will(500)
     job.approve(first := job.is_refused('approval-pending'))
     eventually(lambda: job.show(first)['state'] == 'unknown')
+    is_told(job)
     second = job.is_refused('approval-pending')
     assert second.operation != first.operation
     job.resolve(first, '--did-not')
@@ -97,6 +112,7 @@ def hold_needs_another_approval_and_never_resends_the_first_write(job: Job) -> N
 @row(unique=NO_HOLD, caps=[{'writes': 2, 'per': 'day'}])
 def hold_needs_another_share_of_a_cap(job: Job) -> None:
     account = new_key()
-    job.gets(500, account=account)
-    job.gets(500, account=account)
+    for _ in range(2):
+        job.gets(500, account=account)
+        is_told(job, account=account)
     job.is_refused('cap-exceeded', account=account)

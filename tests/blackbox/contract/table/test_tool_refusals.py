@@ -1,7 +1,5 @@
 """A tool call's refusal that ends by itself is short, and is written for the model alone."""
-import datetime
 import re
-import time
 
 import pytest
 
@@ -18,6 +16,7 @@ from .rules import ALWAYS, BY_INVOICE, PROBED, RENEWED, new_key
 from .rules_content import PER_CONTENT
 
 ERROR = {'message': 'the branch is missing'}
+RUNNING = 'This write is still in progress. Calling again, unchanged, waits for its result. Counterfoil: '
 SLOW_PROBE = PROBED | {'probe': PROBED['probe'] | {'settle': '5m', 'every': '1m'}}
 LOCKED = {'unique': {'by': ['invoice', 'amount']}, 'fields': PROBED['fields']}
 ACTIONS = {
@@ -135,13 +134,11 @@ def test_hold_that_time_does_not_end_keeps_the_operators_advice(gateway, name, h
 
 
 @pytest.mark.parametrize('gateway', ['wrapped', 'remote'], indirect=True)
-def test_write_in_progress_says_since_when(gateway):
-    job, before = Job(gateway, 'locked', ''), time.time()
+def test_write_in_progress_says_only_how_to_wait(gateway):
+    job = Job(gateway, 'locked', '')
     finish = job.hold()
-    after = time.time()
-    running = eventually(lambda: (it := job.is_refused('operation-running')) and '(0 s ago)' not in it.text and it)
-    since = datetime.datetime.fromisoformat(re.search(r'in progress, since (\S+)Z', running.text)[1] + '+00:00')
-    assert before - 0.1 <= since.timestamp() <= after + 0.1
+    running = job.is_refused('operation-running')
+    assert running.text.startswith(RUNNING)
     is_brief(running)
     is_brief(job.is_refused('lock-held', 'Locked by', amount=1))
     finish()
@@ -166,7 +163,7 @@ def test_call_that_outlasts_its_wait_and_call_during_a_pause(kind, tmp_path, req
     plan = job.bank.will(is_held=True)
     is_brief(running := job.request(1))
     plan.release()
-    assert re.search(r'in progress, since \S+ \([1-9] s ago\)', running.text), running.text
+    assert running.text.startswith(RUNNING), running.text
     if kind == 'own':
         eventually(lambda: job.show(running)['state'] == 'completed')  # or it would break the row of failures
         entrance.banks['default'].always('/', answer(503))
@@ -197,6 +194,7 @@ def test_new_approval_names_the_unknown_write_and_quotes_its_error(gateway):
     job = Job(gateway, 'asked', '')
     first = fails_after_approval(job)
     is_brief(first)
+    is_brief(job.is_refused('possible-repeat', 'Check now', 'after a new approval'), has_quote=True)
     assert 'earlier' not in first.text and 'earlier' not in job.is_refused('approval-pending', amount=50).text
     for _ in range(2):
         second = job.is_refused('approval-pending', 'Do not approve it yourself', 'Check first', first.operation)
@@ -218,6 +216,7 @@ def test_new_approval_names_an_unknown_write_without_a_response(gateway):
     job = Job(gateway, 'asked', '')
     first = fails_after_approval(job, LOST)
     ends_with_its_server(job)
+    is_brief(job.is_refused('possible-repeat', 'Check now'))
     is_brief(job.is_refused('approval-pending', 'Check first', first.operation))
     job.resolve(first, '--did-not')
     assert first.operation not in job.is_refused('approval-pending').text
@@ -229,6 +228,7 @@ def test_new_approval_names_an_unknown_write_without_a_response(gateway):
 def test_another_caller_learns_nothing_of_the_unknown_write(gateway, other):
     job = Job(gateway, 'asked', '')
     first = fails_after_approval(job)
+    job.is_refused('possible-repeat', first.operation, ERROR['message'])
     theirs = fails_after_approval(job, body={'message': 'their secret'}, **other)
     assert first.operation not in theirs.text and ERROR['message'] not in theirs.text
     own = job.is_refused('approval-pending', first.operation, ERROR['message'])

@@ -80,7 +80,7 @@ def test_open_write(gateway):
     job = Job(gateway, 'locked', '')
     finish = job.hold(500)
     begins(job.is_refused('operation-running'), 'This write is still in progress' + (
-        ', since 20' if 'mcp' in gateway.features else '. To get its result'))
+        '. Calling again' if 'mcp' in gateway.features else '. To get its result'))
     begins(job.is_refused(None, amount=1), 'This request was not sent, because another write has locked')
     lost = finish()
     assert 'op resolve' in begins(job.is_refused('outcome-unknown', 'do not run'),
