@@ -97,7 +97,7 @@ def converse(host, clock, call, fail, wait, release, count):
         fail()
         failed = call(item)
         assert failed.get('isError') or 'thrown' in failed
-    assert outcome(call('b')) == 'created' and count() == 3
+    assert [outcome(call('b')) for _ in range(2)] == ['possible-repeat', 'created'] and count() == 3
     time_out('d')
     clock.advance(240)
     old = call('d')
@@ -184,8 +184,9 @@ def test_a_call_whose_stream_is_lost_fails_at_once_and_can_be_repeated(host, sho
     shop.ask('/cut', b'')
     eventually(lambda: json.loads(host.run('op', 'list', '--state', 'unknown', '--json').stdout)['operations'])
     assert 'operator' not in host.run('status').stdout
-    assert outcome(assistant.request('shop/order', input={'item': 'a'})) == 'created'
-    assert len(shop.ask('/state')['orders']) == 2  # as without the gateway
+    assert [outcome(assistant.request('shop/order', input={'item': 'a'})) for _ in range(2)] == [
+        'possible-repeat', 'created']
+    assert len(shop.ask('/state')['orders']) == 2
 
 
 @pytest.mark.parametrize('shop, error', [('oauth', 'it needs a sign-in'), ('refusing', 'refused mcp-remote'),

@@ -8,7 +8,7 @@ from harness.clock import RealClock
 
 from .entrances import ENTRANCES, Sender
 from .job import Job
-from .rules_hold import NO_HOLD
+from .rules_hold import NO_HOLD, is_told
 
 Start = Callable[[str, str], Job]
 
@@ -32,7 +32,9 @@ def report(job: Job) -> str:
 @pytest.mark.parametrize('kind', ['run', 'gateway', 'wrapped', 'remote'])
 def test_write_after_the_hold_is_a_possible_duplicate(start: Start, kind: str) -> None:
     job = start(kind, 'billing')
-    unknown, made = job.gets(500), job.is_sent()
+    unknown = job.gets(500)
+    is_told(job)
+    made = job.is_sent()
     line = report(job).partition('possible duplicate: sent after an equal write')[2]
     assert unknown.operation in line and made.operation in line, line
 
