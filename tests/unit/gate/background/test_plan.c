@@ -106,7 +106,7 @@ static void another_profile_gets_no_question(void **state)
 	give_probe(world);
 	world->operation.probe = STR("/v1/things?key=k\n\n\nold");
 	world->action.profile_digest = STR("new");
-	assert_string_equal(plan_question(&world->policy, &world->operation, &question),
+	assert_string_equal(plan_question(&world->facts.policy, &world->operation, &question),
 			    "the profile was changed after the request was sent");
 }
 

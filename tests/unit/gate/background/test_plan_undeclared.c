@@ -39,15 +39,14 @@ static bool may_resend_body(struct str body)
 	const struct settings settings = {.upstreams = &upstream, .upstream_count = 1};
 	const struct policy policy = {.settings = &settings,
 				      .downstream_key = {.field = STR("key"), .for_ms = HOUR_MS}};
-	const struct store_operation operation = {.sent_ms = HOUR_MS};
 	const struct store_request request = {
 		.method = STR("POST"), .body = body, .key_place = STR("none https://a.test")};
+	const struct store_operation operation = {.sent_ms = HOUR_MS, .request = &request};
 
-	return plan_may_resend(&(struct plan_facts){.policy = &policy,
+	return next_may_resend(&(struct next_facts){.policy = policy,
 						    .operation = &operation,
-						    .request = &request,
 						    .now_ms = HOUR_MS + 1,
-						    .is_wished = true});
+						    .trigger = TRIGGER_RETRY});
 }
 
 static void only_the_clients_key_in_the_body_allows_a_resend(void **state)
