@@ -140,7 +140,7 @@ static void track_wait(struct trace *trace, const struct request *request, bool 
 	bool begins = (request->step == STEP_WAIT || request->step == STEP_FIND_OUT) && !is_own &&
 		      request->result.state == STATE_UNKNOWN;
 	bool ends = (request->step == STEP_ANSWER || request->step == STEP_FINISH) &&
-		    (request->has_waited || request->has_looked);
+		    (request->has_waited || request_has_reconciled(request));
 	struct trace_event *held = NULL;
 
 	for (size_t i = 0; (begins || ends) && i < trace_count(trace); i++)
@@ -200,7 +200,7 @@ static void before_step(struct gate_tap *hooks, struct request *request)
 {
 	struct drill_tap *tap = list_entry(hooks, struct drill_tap, hooks);
 	const struct request_result *result = &request->result;
-	bool is_own = request->is_claimed || request->is_maker || request->forward.transport;
+	bool is_own = request_owns_write(request) || request->forward.transport;
 
 	if (tap->supplies_keys && request->step == STEP_IDENTIFY)
 		supply_key(request);
@@ -212,7 +212,8 @@ static void before_step(struct gate_tap *hooks, struct request *request)
 		note_own_write(tap->trace, request);
 	if (result->outcome == OUTCOME_AWAITING_APPROVAL && request->step != STEP_FINISH)
 		note_withheld(tap->trace, request, PROBLEM_APPROVAL_PENDING);
-	else if (request->step == STEP_ANSWER && !request->forward.transport && !request->is_maker)
+	else if (request->step == STEP_ANSWER && !request->forward.transport &&
+		 request->role != AS_SUBMITTER)
 		note_withheld(tap->trace, request,
 			      result->state == STATE_UNKNOWN ? PROBLEM_OUTCOME_UNKNOWN
 							     : result->problem.problem);

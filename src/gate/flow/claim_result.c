@@ -59,7 +59,7 @@ static enum step uncertain(struct request *request)
 	request->epoch = request->command.operation.epoch;
 	request->attempt_number = request->command.attempt_number;
 	request->must_settle = request->epoch > 0;
-	request->is_untried = true;
+	request->ending = ENDS_UNTRIED;
 	request->event = EVENT_NOT_SENT;
 	if (!request->command.operation.is_dispatched && !policy_first_look_ms(&request->policy))
 		return store_unavailable(request);
@@ -87,17 +87,17 @@ static enum step claimed(struct request *request)
 	    request->result.state == STATE_AWAITING_APPROVAL)
 		background_poke(request->worker->gate);
 	if (request->result.state == STATE_QUEUED) {
-		request->is_maker = true;
+		request->role = AS_SUBMITTER;
 		request->made = request->command.operation;
 		if (request->did_pick_up)
 			step_wait_for_resumed(request);
 		return step_queued_or_wait(request);
 	}
 	if (request->result.state == STATE_AWAITING_APPROVAL) {
-		request->is_maker = true;
+		request->role = AS_SUBMITTER;
 		return step_approve_or_wait(request);
 	}
-	request->is_claimed = true;
+	request->role = AS_SENDER;
 	return request->lookup.len ? STEP_LOOKUP : STEP_SEND;
 }
 

@@ -36,13 +36,13 @@ bool relay_is_unconditional(const struct request *request)
 static bool met_business_key(const struct request *request)
 {
 	return policy_has_business_key(&request->policy) && !is_own_attempt(request) &&
-	       !request->is_maker && request->decided.verdict != RETRY_NOT_SENT;
+	       request->role != AS_SUBMITTER && request->decided.verdict != RETRY_NOT_SENT;
 }
 
 static bool gets_any_response(const struct request *request)
 {
-	bool was_sent_for_it =
-		request->is_maker && request->result.state == STATE_UNKNOWN && request->epoch == 1;
+	bool was_sent_for_it = request->role == AS_SUBMITTER &&
+			       request->result.state == STATE_UNKNOWN && request->epoch == 1;
 
 	return (is_own_attempt(request) || was_sent_for_it) && relay_is_unconditional(request);
 }

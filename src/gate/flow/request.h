@@ -25,6 +25,29 @@ struct request_correction {
 	struct str header_digests;
 };
 
+/* How the request relates to the operation that its response is about. */
+enum request_role {
+	AS_OBSERVER,  /* it has none, or an earlier request created it */
+	AS_SENDER,    /* it holds the claim, so it sends the write and records the outcome */
+	AS_SUBMITTER, /* it stored the write, whose result comes from the background */
+};
+
+/* Why a claim ends. */
+enum request_ending {
+	ENDS_SENT,     /* by the upstream's response, or a failure to get one */
+	ENDS_UNTRIED,  /* the claim's commit was in doubt, or a secret is missing */
+	ENDS_FOUND,    /* its lookup found the resource */
+	ENDS_GIVEN_UP, /* it did not execute, and is not tried again */
+};
+
+/* A retry asks the reconciler for at most two attempts. */
+enum request_reconciliation {
+	RECONCILE_NOT_ASKED,
+	RECONCILE_ASKED,
+	RECONCILE_WILL_ASK_AGAIN, /* it had only joined a scheduled attempt */
+	RECONCILE_ASKED_AGAIN,
+};
+
 struct request {
 	struct worker *worker;
 	struct generation *generation;
@@ -71,9 +94,8 @@ struct request {
 	struct header_check headers; /* made for the first claim; empty for an inbox event */
 	struct str lookup;  /* the question of its look-up, but for what only the operation knows */
 	bool is_dispatched; /* the dispatcher sends it, whenever it is queued */
-	bool is_claimed;    /* we hold it: it is ours to settle */
-	bool is_maker;	    /* we made it, and the dispatcher sends it */
-	bool is_reuse;	    /* its business key met an operation with another token */
+	enum request_role role;
+	bool is_reuse; /* its business key met an operation with another token */
 	uint32_t epoch;
 	uint32_t attempt_number;      /* of ours, which its settlement ends; 0: none */
 	bool did_pick_up;	      /* the claim: an earlier request made it */
@@ -92,13 +114,11 @@ struct request {
 
 	/* step_45_wait */
 	struct waiter waiter;
-	bool has_waiter; /* it is in the room */
-	bool is_leaving;
+	enum { WAITER_NONE, WAITER_LISTED, WAITER_LEAVING } waiter_state;
 	bool has_waited; /* for the end of an operation */
 
 	/* step_47_find_out */
-	bool has_looked; /* once is enough for one attempt */
-	bool has_looked_twice;
+	enum request_reconciliation reconciliation;
 	uint32_t looked_epoch; /* of the operation before the look */
 
 	/* step_48_queued, step_50_approve */
@@ -113,7 +133,6 @@ struct request {
 	/* step_55_lookup */
 	struct ask *ask; /* in `ask_mem`; NULL without a lookup */
 	struct arena ask_mem;
-	bool is_found; /* it was there already: nothing is sent */
 
 	/* step_60_send */
 	struct buf lines; /* as they go upstream; see request_lines() */
@@ -133,11 +152,10 @@ struct request {
 
 	/* step_70_settle */
 	enum operation_event event;
-	bool must_settle;    /* the store could not; the caller has been answered */
-	bool has_given_up;   /* it did not arrive, and the dispatcher would try no more often */
-	struct str given_up; /* why */
-	bool is_untried;     /* nothing was even tried to be sent: the claim was in doubt */
-	bool may_be_settled; /* a commit of its outcome was not confirmed */
+	bool must_settle; /* the store could not; the caller has been answered */
+	enum request_ending ending;
+	struct str given_up;	     /* with ENDS_GIVEN_UP: why */
+	bool may_be_settled;	     /* a commit of its outcome was not confirmed */
 	int64_t store_wait_until_ms; /* monotonic; 0: its client has not waited for the store */
 	enum step after_pause;	     /* while its client waits for the store */
 	int64_t settle_pause_ms;
@@ -159,6 +177,18 @@ struct request {
 	enum delivery delivery;
 	struct store_attempt noted; /* as request_note() recorded it; outcome 0: it has not */
 };
+
+/* Is its operation its own, and not an earlier request's? */
+static inline bool request_owns_write(const struct request *request)
+{
+	return request->role != AS_OBSERVER;
+}
+
+static inline bool request_has_reconciled(const struct request *request)
+{
+	return request->reconciliation == RECONCILE_ASKED ||
+	       request->reconciliation == RECONCILE_ASKED_AGAIN;
+}
 
 /* Records an attempt that did not claim its operation. Only the first call counts. */
 void request_note(struct request *request, enum delivery delivery);

@@ -284,7 +284,7 @@ enum step step_claim_start(struct request *request)
 				       "contain only visible ASCII characters, and no spaces.");
 	request->command = (struct store_command){
 		.kind = STORE_CLAIM,
-		.claim.may_pick_up = !request->is_maker,
+		.claim.may_pick_up = request->role != AS_SUBMITTER,
 		.claim.acknowledges =
 			request_is_acknowledged(request) && !step_wait_is_wished(request),
 		.claim.is_correction = request->correction.note.len > 0,
@@ -309,7 +309,7 @@ enum step step_claim_start(struct request *request)
 		return request_problem(request, PROBLEM_OVERLOADED, NULL);
 	if (!request->command.operation.summary.len)
 		request->command.operation.summary = request->input.summary;
-	if (!request->is_maker) /* its write was accepted, so it cannot be refused now */
+	if (request->role != AS_SUBMITTER) /* its write was accepted, so it cannot be refused now */
 		memory_set_mode(request->mem, MEMORY_REPLAY);
 	return request_ask(request);
 }

@@ -55,7 +55,7 @@ int step_admit_add_to_claim(struct request *request)
 			      ? str_of((const char *)request->rules.unique.bytes, HASH_SIZE)
 			      : request->token;
 	/* Only after a wait, because a client that half-closes at once must still get through. */
-	request->left_while_waiting = (request->has_waited || request->has_looked) &&
+	request->left_while_waiting = (request->has_waited || request_has_reconciled(request)) &&
 				      policy_is_declared_write(&request->policy) &&
 				      request_has_left(request);
 	if (request->command.claim.declared)

@@ -199,7 +199,7 @@ static const char *correction_of(struct request *request, const struct correctab
 	const struct comparison comparison = {request, own, &newest, 1};
 	struct correctable refused;
 
-	if (!correctable_read(newest, &refused) || request->is_maker ||
+	if (!correctable_read(newest, &refused) || request->role == AS_SUBMITTER ||
 	    request->command.claim.predecessor_count >= STORE_CORRECTIONS_MAX ||
 	    operation_id_equal(&newest->id, &request->correction.of))
 		return NULL;

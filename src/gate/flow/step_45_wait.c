@@ -22,7 +22,7 @@ static void left(struct waiter *waiter)
 {
 	struct request *request = list_entry(waiter, struct request, waiter);
 
-	request->has_waiter = request->is_leaving = false;
+	request->waiter_state = WAITER_NONE;
 	flow_wake(request);
 }
 
@@ -66,25 +66,27 @@ bool step_wait_enter(struct request *request)
 	request->waiter.account = request->share;
 	request->waiter.woken = woken;
 	request->waiter.left = left;
-	request->has_waiter = waiting_enter(&request->worker->gate->waiting, &request->waiter,
-					    request->loop, &request->result.id,
-					    request->generation->settings->tokens.max_waiters);
-	if (!request->has_waiter)
+	if (!waiting_enter(&request->worker->gate->waiting, &request->waiter, request->loop,
+			   &request->result.id,
+			   request->generation->settings->tokens.max_waiters)) {
 		metrics_add(&request->worker->metrics.waiters_refused, 1);
-	return request->has_waiter;
+		return false;
+	}
+	request->waiter_state = WAITER_LISTED;
+	return true;
 }
 
 enum step step_wait_leave(struct request *request)
 {
 	waiting_leave(&request->worker->gate->waiting, &request->waiter);
-	request->is_leaving = true;
+	request->waiter_state = WAITER_LEAVING;
 	return FLOW_WAITS;
 }
 
 enum step step_wait_start(struct request *request)
 {
 	request->has_waited = true;
-	if (request->has_waiter) {
+	if (request->waiter_state) {
 		request->waiter.seen_state = request->result.state;
 		waiting_sit(&request->waiter, remaining_ms(request));
 		if (request->face->on_wait)
@@ -103,13 +105,13 @@ enum step step_wait_start(struct request *request)
 enum step step_wait_finish(struct request *request)
 {
 	request->has_checked = false; /* a credential may have ended meanwhile */
-	return request->has_waiter ? step_wait_leave(request) : STEP_CLAIM;
+	return request->waiter_state ? step_wait_leave(request) : STEP_CLAIM;
 }
 
 /* Nobody is left to be told: end the wait now. */
 void step_wait_gone(struct request *request)
 {
-	if (request->is_leaving)
+	if (request->waiter_state == WAITER_LEAVING)
 		return;
 	request->wait_until_ms = 0;
 	request->is_waiting = false;
@@ -119,7 +121,7 @@ void step_wait_gone(struct request *request)
 /* A request that waited for one operation may have to wait for another one. */
 enum step step_reclaim_start(struct request *request)
 {
-	return request->has_waiter ? step_wait_leave(request) : STEP_CLAIM;
+	return request->waiter_state ? step_wait_leave(request) : STEP_CLAIM;
 }
 
 enum step step_reclaim_finish(struct request *request)

@@ -66,7 +66,7 @@ enum step step_replace_start(struct request *request)
 {
 	if (request->command.claim.must_not_send)
 		return STEP_ADMIT;
-	return request->has_waiter ? step_wait_leave(request) : cancel(request);
+	return request->waiter_state ? step_wait_leave(request) : cancel(request);
 }
 
 enum step step_replace_finish(struct request *request)

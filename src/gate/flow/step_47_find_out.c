@@ -27,8 +27,8 @@ bool step_find_out_polls_job(const struct request *request, const struct store_o
 	const struct action *action = request->policy.action;
 
 	return write->state == STATE_RUNNING && write->job.accepted_ms && action &&
-	       action->job.is_declared && !request->has_looked && !request->has_waited &&
-	       !request->is_maker && !request->input.intake;
+	       action->job.is_declared && !request_has_reconciled(request) &&
+	       !request->has_waited && request->role != AS_SUBMITTER && !request->input.intake;
 }
 
 /* The stored response is ready, so it waits for one poll at most. */
@@ -46,7 +46,7 @@ static enum step ask_and_sit(struct request *request)
 	int64_t longest = longest_ms(request);
 	bool polls_job = step_find_out_polls_job(request, &request->command.operation);
 
-	request->has_looked = true;
+	request->reconciliation = request->reconciliation ? RECONCILE_ASKED_AGAIN : RECONCILE_ASKED;
 	request->looked_epoch = request->epoch;
 	if (!step_wait_enter(request))
 		return STEP_CLAIM;
@@ -63,12 +63,12 @@ static enum step ask_and_sit(struct request *request)
 /* One that waited for its end before it was unknown leaves the room first: that call is spent. */
 enum step step_find_out_start(struct request *request)
 {
-	return request->has_waiter ? step_wait_leave(request) : ask_and_sit(request);
+	return request->waiter_state ? step_wait_leave(request) : ask_and_sit(request);
 }
 
 enum step step_find_out_finish(struct request *request)
 {
-	if (request->has_waiter)
+	if (request->waiter_state)
 		return step_wait_leave(request);
-	return request->has_looked ? STEP_CLAIM : ask_and_sit(request);
+	return request_has_reconciled(request) ? STEP_CLAIM : ask_and_sit(request);
 }

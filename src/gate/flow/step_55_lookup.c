@@ -64,11 +64,11 @@ static enum step found(struct request *request)
 
 	if (ask->has_other_amount) {
 		request->event = EVENT_REFUSED;
-		request->has_given_up = true;
+		request->ending = ENDS_GIVEN_UP;
 		request->given_up = str_from(ask->why);
 		return STEP_SETTLE;
 	}
-	request->is_found = true;
+	request->ending = ENDS_FOUND;
 	request->event = EVENT_SUCCEEDED;
 	request->result.status = ask->answer.status;
 	return STEP_SETTLE;

@@ -84,7 +84,7 @@ enum step step_send_finish(struct request *request)
 	if (request->is_call_open)
 		return request->is_stream ? STEP_STREAM : STEP_PIPE;
 	request->is_piped = false;
-	request->is_untried = request->forward.lacks_secret;
+	request->ending = request->forward.lacks_secret ? ENDS_UNTRIED : ENDS_SENT;
 	request->result.status = request->forward.status;
 	return STEP_SETTLE;
 }

@@ -36,9 +36,9 @@ static enum outcome outcome_of(const struct request *request)
 	case EVENT_ACCEPTED:
 	case EVENT_SUCCEEDED:
 	case EVENT_REFUSED:
-		if (request->has_given_up)
+		if (request->ending == ENDS_GIVEN_UP)
 			return OUTCOME_NOT_SENT;
-		return request->is_found ? OUTCOME_REUSED : OUTCOME_CREATED;
+		return request->ending == ENDS_FOUND ? OUTCOME_REUSED : OUTCOME_CREATED;
 	case EVENT_NOT_SENT:
 		return request->is_dispatched ? OUTCOME_QUEUED : OUTCOME_NOT_SENT;
 	default:
@@ -52,12 +52,12 @@ static void give_up_if_last(struct request *request)
 {
 	bool was_sent = request->forward.done != NULL;
 
-	if (request->event != EVENT_NOT_SENT || !request->is_dispatched || request->is_untried ||
-	    request->forward.invites_retry || request->forward.was_uncertain ||
-	    !plan_gives_up(request->generation->settings, 1))
+	if (request->event != EVENT_NOT_SENT || !request->is_dispatched ||
+	    request->ending == ENDS_UNTRIED || request->forward.invites_retry ||
+	    request->forward.was_uncertain || !plan_gives_up(request->generation->settings, 1))
 		return;
 	request->event = EVENT_REFUSED;
-	request->has_given_up = true;
+	request->ending = ENDS_GIVEN_UP;
 	request->given_up = plan_given_up_text(
 		1, was_sent ? request->forward.reason : request->detail, request->mem);
 	metrics_add(&request->worker->metrics.gave_up, 1);
@@ -100,7 +100,7 @@ static struct store_operation claimed(const struct request *request)
 {
 	struct store_operation operation = {0};
 
-	if (!request->did_pick_up && !request->is_untried)
+	if (!request->did_pick_up && request->ending != ENDS_UNTRIED)
 		operation = request_subject(request);
 	operation.id = request->result.id;
 	operation.epoch = request->epoch;
@@ -147,13 +147,13 @@ enum step step_settle_start(struct request *request)
 		.move.retention_ms = request->policy.retention_ms,
 		.move.plain_retention_ms = request->policy.plain_retention_ms,
 		.move.schedule.next_ms = next_ms(request),
-		.move.is_untried = request->is_untried,
+		.move.is_untried = request->ending == ENDS_UNTRIED,
 		.move.has_short_hold = action_has_short_hold(request->policy.action),
 		.move.preview = request_preview(request),
 		.finish.for_ms = request->policy.action ? request->policy.action->finish_ms : 0,
 		.operation = claimed(request),
 	};
-	if (request->is_found) {
+	if (request->ending == ENDS_FOUND) {
 		ask_settlement(request->ask, request->account, &request->command);
 		request->command.operation.reason = STR(ASK_THERE_ALREADY);
 	} else if (request->forward.done) { /* else nothing was sent */
@@ -166,7 +166,7 @@ enum step step_settle_start(struct request *request)
 		check_searched_values(request);
 	delivery_add_to_settlement(request);
 	lookup_add_refusal(request->ask, &request->command.move);
-	if (request->has_given_up) {
+	if (request->ending == ENDS_GIVEN_UP) {
 		request->command.move.event = EVENT_REFUSED;
 		request->command.move.answer = (struct store_answer){0};
 		record_set_reason(&request->command.operation,
@@ -183,8 +183,7 @@ static enum step not_sent(struct request *request)
 
 	if (request->is_dispatched && !request->forward.invites_retry && !request->is_piped &&
 	    !request->command.operation.is_suspended) {
-		request->is_claimed = false;
-		request->is_maker = true;
+		request->role = AS_SUBMITTER;
 		return step_queued_or_wait(request);
 	}
 	request->result.outcome = OUTCOME_NOT_SENT;
@@ -248,9 +247,9 @@ static void tell_wait(struct request *request)
 
 static enum step tell(struct request *request)
 {
-	if (request->is_found)
+	if (request->ending == ENDS_FOUND)
 		return tell_found(request);
-	if (request->has_given_up)
+	if (request->ending == ENDS_GIVEN_UP)
 		return tell_given_up(request);
 	switch (request->event) {
 	case EVENT_ACCEPTED:
@@ -349,9 +348,10 @@ enum step step_settle_finish(struct request *request)
 bool step_pause_awaits_store(struct request *request)
 {
 	/* A request that queued its write claims again to read the dispatcher's result. */
-	bool awaits_response = request->step == STEP_CLAIM
-				       ? request->is_maker && request->command.result == FAIL_STORE
-				       : has_definite_response(request);
+	bool awaits_response =
+		request->step == STEP_CLAIM
+			? request->role == AS_SUBMITTER && request->command.result == FAIL_STORE
+			: has_definite_response(request);
 
 	if (!awaits_response || !gate_has_store_server(request->worker->gate) || request->is_gone)
 		return false;

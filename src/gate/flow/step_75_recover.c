@@ -61,8 +61,7 @@ static void on_read(struct store_command *find)
 	    (write->state == STATE_COMPLETED || write->state == STATE_FAILED ||
 	     (write->state == STATE_RUNNING && write->job.accepted_ms))) {
 		request->command = *find;
-		request->is_claimed = false;
-		request->is_maker = true;
+		request->role = AS_SUBMITTER;
 		request->result = (struct request_result){.outcome = OUTCOME_CREATED,
 							  .status = write->answer.status,
 							  .headers = write->answer.headers,
@@ -97,7 +96,7 @@ static enum step read_result(struct request *request)
 
 enum step step_recover_start(struct request *request)
 {
-	if (request->has_waiter)
+	if (request->waiter_state)
 		return step_wait_leave(request);
 	return request->recover_phase == RECOVER_BEGINS ? probe(request) : read_result(request);
 }

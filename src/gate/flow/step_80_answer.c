@@ -66,7 +66,7 @@ enum step step_answer_start(struct request *request)
 		relay_upstream_error(request);
 	wording_complete(request, &request->result);
 	inbox_acknowledge(request);
-	if (request->is_claimed || request->relays_own_attempt)
+	if (request->role == AS_SENDER || request->relays_own_attempt)
 		request->result.first_headers = buf_str(&request->forward.first_headers);
 	/* Before the response, so that the client's next status read includes this attempt. */
 	request_note(request, expected_delivery(request));

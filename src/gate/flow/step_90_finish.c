@@ -18,7 +18,7 @@ static void amend_attempt(struct request *request)
 		.delivered = 0,
 	};
 
-	if ((request->is_claimed || request->is_maker) && request->delivery == DELIVERY_FAILED)
+	if (request_owns_write(request) && request->delivery == DELIVERY_FAILED)
 		store_amend(request->worker->gate->store, &amendment);
 }
 
@@ -81,8 +81,7 @@ void request_note(struct request *request, enum delivery delivery)
 {
 	struct store_attempt *attempt = &request->noted;
 
-	if (attempt->outcome || !request->result.outcome || request->is_claimed ||
-	    request->is_maker)
+	if (attempt->outcome || !request->result.outcome || request_owns_write(request))
 		return;
 	*attempt = request_attempt(request);
 	attempt->outcome = request->result.outcome;
@@ -208,7 +207,7 @@ enum step step_finish_start(struct request *request)
 	note_attempt(request);
 	count(request);
 	log_request(request);
-	return request->has_waiter ? step_wait_leave(request) : end(request);
+	return request->waiter_state ? step_wait_leave(request) : end(request);
 }
 
 enum step step_finish_finish(struct request *request)

@@ -36,7 +36,7 @@ static void write_own(struct buf *out, struct str name, const char *value)
 static bool shows_operation(const struct request *request)
 {
 	return request->result.has_operation &&
-	       (request->is_maker || !retry_waits(request->decided.verdict) ||
+	       (request->role == AS_SUBMITTER || !retry_waits(request->decided.verdict) ||
 		!request->decided.differing.len);
 }
 
@@ -72,7 +72,7 @@ static void upstream_headers(const struct request *request, struct str lines, st
 static void answer_headers(const struct request *request, struct buf *out)
 {
 	upstream_headers(request, request->result.headers, out);
-	if (request->forward.status && !request->is_maker)
+	if (request->forward.status && request->role != AS_SUBMITTER)
 		cors_relay(request->worker->gate, request->policy.settings, http_of(request),
 			   request->forward.status, out);
 	else
@@ -264,7 +264,7 @@ static void replace_failed_redirect(struct request *request)
 	if (!request->input.is_transparent || request->result.problem.problem ||
 	    request->result.state != STATE_FAILED || request->result.status < 301 ||
 	    request->result.status > 303 ||
-	    (request->is_claimed && relay_is_unconditional(request)))
+	    (request->role == AS_SENDER && relay_is_unconditional(request)))
 		return;
 	location = http_line_value(request->result.headers, STR("Location"));
 	if (location.len)

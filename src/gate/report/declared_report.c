@@ -56,7 +56,8 @@ void declared_report(const struct request *request, const struct report_place *p
 		run_report_add(report, &item);
 	} else if (rejection_is_result(request)) {
 		report_rejection(request, place, report);
-	} else if (result->is_replay && !request->is_claimed && !request->left_while_waiting &&
+	} else if (result->is_replay && request->role != AS_SENDER &&
+		   !request->left_while_waiting &&
 		   !(request->declared && result->state == STATE_FAILED)) {
 		report_replay(request, item, report);
 	}
@@ -103,7 +104,7 @@ static void report_after_unknown(const struct request *request, struct report_it
 	const struct request_result *result = &request->result;
 	char id[OPERATION_ID_TEXT + 1];
 
-	if (!(request->is_claimed || request->is_maker) || result->outcome == OUTCOME_NOT_SENT ||
+	if (!request_owns_write(request) || result->outcome == OUTCOME_NOT_SENT ||
 	    result->state == STATE_FAILED || result->state == STATE_CANCELLED ||
 	    operation_id_equal(&request->decided.follows, &(struct operation_id){0}))
 		return;
@@ -122,8 +123,7 @@ static void report_after_success(const struct request *request, struct report_it
 	int64_t key = hash_to_int(str_of((const char *)&request->declared->key.digest, HASH_SIZE));
 	bool is_done = result->state == STATE_COMPLETED ||
 		       (result->state == STATE_RUNNING && !result->problem.problem);
-	bool is_sent = (request->is_claimed || request->is_maker) &&
-		       (is_done || result->state == STATE_UNKNOWN);
+	bool is_sent = request_owns_write(request) && (is_done || result->state == STATE_UNKNOWN);
 	bool follows_unknown =
 		!operation_id_equal(&request->decided.follows, &(struct operation_id){0});
 
@@ -146,10 +146,12 @@ void resend_report(const struct request *request, const struct report_place *pla
 {
 	const struct store_operation *write = &request->command.operation;
 	const struct action *action = request->policy.action;
-	bool is_own = request->follows_absence && request->result.outcome != OUTCOME_NOT_SENT &&
-		      (request->is_claimed || (request->is_maker && write->sent_ms));
+	bool is_own =
+		request->follows_absence && request->result.outcome != OUTCOME_NOT_SENT &&
+		(request->role == AS_SENDER || (request->role == AS_SUBMITTER && write->sent_ms));
 	bool was_dispatched = write->is_dispatched && write->was_uncertain && write->epoch > 1 &&
-			      (request->is_maker || request->has_waited || request->has_looked) &&
+			      (request->role == AS_SUBMITTER || request->has_waited ||
+			       request_has_reconciled(request)) &&
 			      !policy_has_downstream_key(&request->policy);
 	struct report_item item;
 
@@ -277,7 +279,7 @@ static const char *way_out_of_caller(const struct request *request)
 /* NULL unless an earlier or pending write is why the request has no result. */
 static const char *way_out(const struct request *request)
 {
-	switch (request->is_claimed ? PROBLEM_NONE : request->result.problem.problem) {
+	switch (request->role == AS_SENDER ? PROBLEM_NONE : request->result.problem.problem) {
 	case PROBLEM_REQUEST_DIFFERS:
 		if (request->decided.verdict != RETRY_DIFFERS) /* from what its lookup found */
 			return NULL;

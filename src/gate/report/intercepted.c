@@ -151,7 +151,7 @@ static void begin_write(struct request *request)
 	own->has_begun = true;
 	coverage_add_route(own->interception->coverage, &own->item.place);
 	own->was_unsent = run_report_remove_unsent(own->interception->report, &own->item, false);
-	if (request->is_claimed)
+	if (request->role == AS_SENDER)
 		add(request, REPORT_IN_FLIGHT);
 }
 
@@ -210,7 +210,7 @@ static bool is_stopped_retry(const struct request *request)
 	enum problem problem = request->result.problem.problem;
 
 	return problem == PROBLEM_CREDENTIAL_CHANGED ||
-	       (!request->is_claimed && !request->is_maker &&
+	       (!request_owns_write(request) &&
 		(problem == PROBLEM_OUTCOME_UNKNOWN || problem == PROBLEM_OPERATION_RUNNING));
 }
 
@@ -316,7 +316,7 @@ void intercepted_before_step(struct request *request)
 
 	if (!own)
 		return;
-	if (!own->has_begun && (request->is_claimed || request->is_maker))
+	if (!own->has_begun && request_owns_write(request))
 		begin_write(request);
 	if (!own->has_result) {
 		open_write_count(request, false, own->interception->counters);

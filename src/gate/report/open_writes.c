@@ -24,10 +24,10 @@ static void add_counts(const struct request *request, int change, struct run_cou
 
 bool open_write_count(struct request *request, bool has_result, struct run_counters *counters)
 {
-	bool is_own = request->is_claimed || request->is_maker;
+	bool is_own = request_owns_write(request);
 	bool waits = !has_result && open_write_is_awaited(request);
 
-	if (!waits && !(request->counted && (has_result || request->is_claimed)))
+	if (!waits && !(request->counted && (has_result || request->role == AS_SENDER)))
 		return false;
 	if (has_result && request->counted == COUNTED_HELD && !is_own &&
 	    (request->is_gone || request->left_while_waiting))
@@ -133,7 +133,7 @@ bool open_write_fails_run(const struct request *request, const struct run_report
 	const struct report_item *listed =
 		report->has_succeeded ? run_report_find(report, &request->result.id) : NULL;
 
-	return listed && listed->detail == DETAIL_MAY_FINISH && request->is_claimed;
+	return listed && listed->detail == DETAIL_MAY_FINISH && request->role == AS_SENDER;
 }
 
 /* After the request's own line: what the gateway will do, if the request has read its write. */
@@ -151,7 +151,7 @@ static void report_background(const struct request *request, const struct report
 	    write->state == STATE_AWAITING_APPROVAL)
 		return;
 	if (is_left_to_finish(write, item.kind) &&
-	    !(request->is_claimed && write->state == STATE_RUNNING))
+	    !(request->role == AS_SENDER && write->state == STATE_RUNNING))
 		describe_finishing(settings, write, &item);
 	else if (write->has_finish && item.detail == DETAIL_MAY_FINISH)
 		return; /* a settlement returns too few fields to tell, so a review decides */
@@ -177,7 +177,8 @@ void open_write_report(const struct request *request, const struct report_place 
 		item.kind = REPORT_UNAPPROVED;
 	else if (result->state == STATE_UNKNOWN)
 		item.kind = open_write_is_awaited(request) ? REPORT_UNKNOWN : REPORT_NONE;
-	else if (result->state == STATE_FAILED && write->is_dispatched && !request->is_claimed)
+	else if (result->state == STATE_FAILED && write->is_dispatched &&
+		 request->role != AS_SENDER)
 		describe_failure(write, &item);
 	else if (write->is_asked && operation_is_open(result->state) && !write->job.accepted_ms)
 		item.kind = REPORT_DECIDED;

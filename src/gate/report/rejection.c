@@ -42,11 +42,11 @@ bool rejection_is_result(const struct request *request)
 	case PROBLEM_NOT_SENT:
 		return request->is_paused;
 	case PROBLEM_STORE_UNAVAILABLE:
-		return !request->is_maker &&
+		return request->role != AS_SUBMITTER &&
 		       store_find_outage(request->worker->gate->store) == STORE_OUTAGE_NONE;
 	default:
-		return !request->is_claimed &&
-		       (!request->is_maker || request->result.state == STATE_CANCELLED);
+		return request->role != AS_SENDER &&
+		       (request->role != AS_SUBMITTER || request->result.state == STATE_CANCELLED);
 	}
 }
 

@@ -162,7 +162,7 @@ static void send_answer(struct mcp_call *write, struct mcp_call *call)
 			SPAN_AT(write->outgoing, "params", "arguments"));
 	call->has_continued = true;
 	if (call->request->declared) /* a failure is its result, and no reason to send it again */
-		call->request->is_maker = true;
+		call->request->role = AS_SUBMITTER;
 	if (!editor->has_failed)
 		mcp_transport_send(write, call, line);
 }

@@ -67,7 +67,8 @@ static void hide_foreign_result(struct mcp_call *call)
 	struct store_operation *operation = &request->command.operation;
 	int64_t scope = mcp_scope_read(operation->answer.headers);
 
-	if (!scope || scope == mcp_call_scope(call) || request->is_claimed || call->answers_round)
+	if (!scope || scope == mcp_call_scope(call) || request->role == AS_SENDER ||
+	    call->answers_round)
 		return;
 	operation->answer = (struct store_answer){0};
 	operation->reference = request->result.body = STR("");
@@ -87,7 +88,7 @@ static void complete_result(struct mcp_call *call)
 
 	if (!result->problem.problem)
 		result->problem.problem = problem_of(result->outcome);
-	if (result->outcome == OUTCOME_CREATED && request->is_claimed && !call->own) {
+	if (result->outcome == OUTCOME_CREATED && request->role == AS_SENDER && !call->own) {
 		result->problem.problem = PROBLEM_NONE; /* in full, even if too large to store */
 		result->body = call->response;
 	}
@@ -104,7 +105,7 @@ static void answer(struct request *request)
 	    !(header_digests_flags(request->command.operation.header_digests) & HEADERS_SECTIONS))
 		hide_foreign_result(call);
 	/* The server's HTTP error, such as a 429, is outdated once the write has left its queue. */
-	if (call->http && request->is_maker && request->is_dispatched &&
+	if (call->http && request->role == AS_SUBMITTER && request->is_dispatched &&
 	    request->result.state != STATE_QUEUED)
 		call->http->relayed.status = 0;
 	complete_result(call);

@@ -125,7 +125,7 @@ static struct str write_facts(struct buf *out, struct mcp_call *call,
 		mcp_write_detail(out, "Reason", reason_of(call, problem));
 	if (tells_unknown(call, problem) || result->outcome == OUTCOME_NOT_SENT) {
 		quoted = mcp_quote_last_error(call);
-		is_own = request->is_maker || request->forward.status;
+		is_own = request->role == AS_SUBMITTER || request->forward.status;
 	} else if (problem == PROBLEM_POSSIBLE_REPEAT) {
 		quoted = quote(call, &request->command.operation.answer);
 		if (!request->command.operation.answer.is_kept) {

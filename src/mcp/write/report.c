@@ -144,7 +144,7 @@ static void report_outcome(const struct mcp_call *call, bool is_delivered)
 
 	if (result->outcome == OUTCOME_UNKNOWN || result->state == STATE_UNKNOWN) {
 		add(call, REPORT_UNKNOWN, 0);
-	} else if (request->is_claimed || operation_is_terminal(result->state)) {
+	} else if (request->role == AS_SENDER || operation_is_terminal(result->state)) {
 		if (run_report_settle(report, &result->id) && result->state == STATE_COMPLETED &&
 		    !is_delivered)
 			add(call, REPORT_UNSEEN, 0);

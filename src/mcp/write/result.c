@@ -126,7 +126,7 @@ static bool is_finding(const struct mcp_call *call, const struct request_result 
 
 	return !call->own && result->status != MCP_STORED_RESULT &&
 	       (result->status == TOOL_CALL_FOUND ||
-		(!request->is_claimed && request->command.operation.decider));
+		(request->role != AS_SENDER && request->command.operation.decider));
 }
 
 static bool needs_structured_content(const struct mcp_call *call,

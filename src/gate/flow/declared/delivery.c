@@ -114,7 +114,7 @@ static enum client_report report_of_answer(const struct request *request)
 	const struct request_result *result = &request->result;
 	/* The sender of a tool call gets its result even if that is too large to store. */
 	bool has_response = !result->problem.problem ||
-			    (request->is_claimed && request->policy.transport &&
+			    (request->role == AS_SENDER && request->policy.transport &&
 			     result->problem.problem == PROBLEM_RESPONSE_NOT_RETAINED);
 
 	if (tells_unknown(request))
@@ -169,7 +169,7 @@ static void warn_if_shared(struct request *request)
 	char id[OPERATION_ID_TEXT + 1];
 	struct log_line line;
 
-	if (request->is_claimed || request->is_maker || request->decided.is_keyed_retry ||
+	if (request_owns_write(request) || request->decided.is_keyed_retry ||
 	    request->input.is_tool_call || request->input.sender.task.len ||
 	    !action->unique.is_per_content || action->unique.for_ms)
 		return;

@@ -76,7 +76,7 @@ int64_t promise_time_left_ms(const struct request *request, struct store_operati
 /* NULL unless the request differs from the write that it met. */
 static const char *lead_of_difference(const struct request *request)
 {
-	if (request->is_maker || request->is_claimed || !request->decided.differing.len)
+	if (request_owns_write(request) || !request->decided.differing.len)
 		return NULL;
 	return arena_printf(request->mem,
 			    "This request was not stored or sent, because it differs in %.*s from "
@@ -121,8 +121,7 @@ static void promise_to_dispatch(struct request *request)
 	int status = request->command.operation.answer.status;
 
 	if (status >= 500 && status <= 599 && !request->input.is_tool_call &&
-	    (request->is_maker || request->is_claimed ||
-	     (!request->declared && request->input.is_transparent)))
+	    (request_owns_write(request) || (!request->declared && request->input.is_transparent)))
 		problem->status = status;
 	problem->lead = lead_of_difference(request);
 	if (!problem->lead)
@@ -138,7 +137,7 @@ static void promise_to_dispatch(struct request *request)
 static bool replaces_error(const struct request *request)
 {
 	return request->command.operation.is_dispatched &&
-	       (!request->is_claimed || request->policy.action->probe.get.len);
+	       (request->role != AS_SENDER || request->policy.action->probe.get.len);
 }
 
 bool promise_add_to_answer(struct request *request)

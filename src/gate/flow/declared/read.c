@@ -312,7 +312,7 @@ int declared_add_to_claim(struct request *request)
 	struct declared_write *write = request->declared;
 	struct store_command *command = &request->command;
 
-	if (request->is_maker) {
+	if (request->role == AS_SUBMITTER) {
 		write->claim = (struct store_declared){.lookups = write->claim.lookups,
 						       .count = 1,
 						       .token = write->claim.token,

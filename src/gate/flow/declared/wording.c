@@ -130,7 +130,7 @@ bool wording_has_hold(const struct request *request)
 {
 	return request->declared && request->policy.action->unique.has_hold &&
 	       request->result.state == STATE_UNKNOWN && !request->must_settle &&
-	       (request->is_claimed || request->command.operation.has_hold);
+	       (request->role == AS_SENDER || request->command.operation.has_hold);
 }
 
 /*
@@ -142,7 +142,7 @@ static int64_t lapse_ms(const struct request *request)
 	if (!request->declared || !request->policy.action->unique.is_per_content ||
 	    request->declared->claim.token.len || request->rules.has_lock)
 		return 0;
-	if (request->is_claimed && request->rules.unique_ms)
+	if (request->role == AS_SENDER && request->rules.unique_ms)
 		return time_add(env_wall_ms(request->loop->env), request->rules.unique_ms);
 	return request->command.operation.lapse_ms;
 }
@@ -177,7 +177,7 @@ static const char *unknown_opening(const struct request *request,
 {
 	if (!problem->ends_by_itself)
 		return UNKNOWN_LEAD;
-	if (request->is_claimed || request->is_maker)
+	if (request_owns_write(request))
 		return "This write may have been made. " CHECK_UNCHANGED;
 	return "This write may have been made by an earlier call, so this one is "
 	       "held. " CHECK_UNCHANGED;
@@ -205,10 +205,11 @@ static bool explain_hold(const struct request *request, struct problem_facts *pr
 	if (!problem_is_unknown(problem->problem) || !wording_has_hold(request))
 		return false;
 	hold_ms = request->policy.action->unique.hold_ms;
-	end_ms = time_add(request->is_claimed ? now_ms : request->command.operation.updated_ms,
+	end_ms = time_add(request->role == AS_SENDER ? now_ms
+						     : request->command.operation.updated_ms,
 			  hold_ms);
-	problem->after_s =
-		MAX(request->is_claimed ? problem->after_s : 0, seconds_until(request, end_ms));
+	problem->after_s = MAX(request->role == AS_SENDER ? problem->after_s : 0,
+			       seconds_until(request, end_ms));
 	time_format(end_ms, when);
 	if (hold_ms && problem->ends_by_itself)
 		from = arena_printf(request->mem, IN_SECONDS, problem->after_s).at;
@@ -363,8 +364,8 @@ static const char *lead_of(const struct request *request, const struct request_r
 	case PROBLEM_OUTCOME_UNKNOWN_NOW:
 		return lead_of_unknown(request, &result->problem);
 	default:
-		if (!fixed_lead(problem) && (request->is_maker || request->is_claimed ||
-					     result->outcome == OUTCOME_UNKNOWN))
+		if (!fixed_lead(problem) &&
+		    (request_owns_write(request) || result->outcome == OUTCOME_UNKNOWN))
 			return result->problem.ends_by_itself ? MAY_BE_SENT " " CHECK_FIRST
 							      : MAY_BE_SENT;
 		return fixed_lead(problem);
@@ -429,8 +430,8 @@ static void add_remedy(const struct request *request, struct request_result *res
 		return;
 	if (!cause.len && problem->problem == PROBLEM_RESPONSE_NOT_RETAINED)
 		cause = STR("Its response is not stored");
-	if (!cause.len && problem->problem == PROBLEM_OUTCOME_UNKNOWN && !request->is_claimed &&
-	    !request->is_maker)
+	if (!cause.len && problem->problem == PROBLEM_OUTCOME_UNKNOWN &&
+	    !request_owns_write(request))
 		cause = request->command.operation.is_per_content &&
 					(request->rules.unique_ms || wording_has_hold(request))
 				? STR("This retry is held")

@@ -143,6 +143,6 @@ bool client_key_starts_anew(const struct request *request)
 bool client_key_was_passed_on(const struct request *request)
 {
 	return profile_key_applies(&request->policy) && !request->is_reuse &&
-	       (request->is_claimed ||
-		(request->has_looked && request->epoch != request->looked_epoch));
+	       (request->role == AS_SENDER ||
+		(request_has_reconciled(request) && request->epoch != request->looked_epoch));
 }

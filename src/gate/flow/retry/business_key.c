@@ -35,7 +35,8 @@ static bool compare_own(struct request *request, struct retry *retry, enum step 
 	retry->facts.write = WRITE_EXPIRED;
 	if (!write)
 		return false;
-	if (!request->is_maker && write->state != STATE_QUEUED && step_check_is_due(request))
+	if (request->role != AS_SUBMITTER && write->state != STATE_QUEUED &&
+	    step_check_is_due(request))
 		return go_to(STEP_CHECK, out_step);
 	if (!claim->ended)
 		retry->stand = claim->lookups[0].hit.stand;
@@ -114,7 +115,7 @@ bool business_key_compare(struct request *request, struct retry *retry, enum ste
 	int r;
 
 	retry->facts.key = RETRY_BY_BUSINESS_KEY;
-	if (claim->ended || request->is_maker)
+	if (claim->ended || request->role == AS_SUBMITTER)
 		return compare_own(request, retry, out_step);
 	reset_claim(request);
 	for (size_t i = 0; i < claim->count; i++)
@@ -145,7 +146,7 @@ bool business_key_prepare(struct request *request, const struct retry *retry, en
 	if ((retry_waits(verdict) && relation == REQUEST_IDENTICAL) ||
 	    verdict == RETRY_REPORT_FAILURE)
 		request->declared->claim.awaited = request->decided.write;
-	if (request->has_waiter &&
+	if (request->waiter_state &&
 	    !operation_id_equal(&request->result.id, &request->decided.write))
 		return go_to(STEP_RECLAIM, out_step);
 	if (step_check_is_due(request))

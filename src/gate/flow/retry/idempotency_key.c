@@ -59,10 +59,10 @@ static bool is_other_sender(const struct request *request, struct retry *retry)
 	if (retry->match.sender.relation == SENDER_SAME)
 		return false;
 	/* A request that has queued a write takes over no other. */
-	retry->facts.request =
-		!request->is_maker && hash_equal(&write->fingerprint, &request->fingerprint)
-			? REQUEST_OTHER_CALLER
-			: REQUEST_UNRELATED;
+	retry->facts.request = request->role != AS_SUBMITTER && hash_equal(&write->fingerprint,
+									   &request->fingerprint)
+				       ? REQUEST_OTHER_CALLER
+				       : REQUEST_UNRELATED;
 	if (write->state == STATE_CANCELLED && (!write->is_dispatched || write->is_suspended) &&
 	    write->decider == DECIDER_GATEWAY)
 		retry->facts.conditions |= IF_REPLACED;
@@ -104,7 +104,7 @@ static enum retry_request relation_of(const struct request *request, struct retr
 		return has_same_content ? REQUEST_OTHER_HEADERS : REQUEST_OTHER_WRITE;
 	if (!has_same_content)
 		return REQUEST_CHANGED;
-	return request->is_maker ? REQUEST_OWN : REQUEST_IDENTICAL;
+	return request->role == AS_SUBMITTER ? REQUEST_OWN : REQUEST_IDENTICAL;
 }
 
 /* The upstream would get this event's ID, while the probe would search for the write's. */
@@ -119,7 +119,7 @@ static void compare_events(const struct request *request, struct retry *retry)
 {
 	const struct store_operation *write = &request->command.operation;
 
-	retry->facts.request = request->is_maker ? REQUEST_OWN : REQUEST_IDENTICAL;
+	retry->facts.request = request->role == AS_SUBMITTER ? REQUEST_OWN : REQUEST_IDENTICAL;
 	if (!write->is_dispatched && hash_equal(&write->fingerprint, &request->fingerprint))
 		retry->facts.conditions |=
 			is_probed_by_key(&request->policy) ? IF_REPLACEABLE : IF_CONTINUABLE;

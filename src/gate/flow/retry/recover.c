@@ -46,7 +46,9 @@ static enum step await_recovery(struct request *request, enum problem problem)
 	     plan_is_probing(&request->policy, write, now_ms)))
 		return STEP_WAIT;
 	request->result.outcome = OUTCOME_UNKNOWN;
-	request_problem(request, request->is_maker ? PROBLEM_OUTCOME_UNKNOWN_NOW : problem, NULL);
+	request_problem(request,
+			request->role == AS_SUBMITTER ? PROBLEM_OUTCOME_UNKNOWN_NOW : problem,
+			NULL);
 	request->recovers_itself = left_ms >= 0 && !request->probe_doubt.len;
 	if (request->probe_doubt.len)
 		request->result.problem.detail =
@@ -72,12 +74,10 @@ enum step retry_recover(struct request *request)
 	if (asked_ms > 0 && asked_ms >= request->wait_until_ms - request->loop->now_ms)
 		return await_recovery(request, problem);
 	/* It may have joined a background look, which does not resend such a write. */
-	if (request->has_looked && !request->has_looked_twice &&
-	    request->epoch == request->looked_epoch && may_be_resent_only_on_retry(request)) {
-		request->has_looked = false;
-		request->has_looked_twice = true;
-	}
-	if (!request->has_looked && can_find_out(request))
+	if (request->reconciliation == RECONCILE_ASKED && request->epoch == request->looked_epoch &&
+	    may_be_resent_only_on_retry(request))
+		request->reconciliation = RECONCILE_WILL_ASK_AGAIN;
+	if (!request_has_reconciled(request) && can_find_out(request))
 		return STEP_FIND_OUT;
 	if (is_declared)
 		return await_recovery(request, problem);

@@ -69,9 +69,10 @@ static void show_write(struct request *request, const struct retry *retry)
 		return;
 	if (retry->facts.key == RETRY_BY_BUSINESS_KEY) {
 		*shown = *retry->write;
-		request->is_reuse = !request->is_maker && request->declared->claim.token.len &&
+		request->is_reuse = request->role != AS_SUBMITTER &&
+				    request->declared->claim.token.len &&
 				    !str_equal(request->token, shown->token);
-		if (shown->state == STATE_UNKNOWN && !request->has_looked)
+		if (shown->state == STATE_UNKNOWN && !request_has_reconciled(request))
 			request_preview_retry(request);
 		if (retry->facts.request == REQUEST_CHANGED &&
 		    concealment_is_due(request->policy.settings, request->worker->gate->vault,
@@ -86,8 +87,8 @@ static void show_write(struct request *request, const struct retry *retry)
 /* The request that queued the write gets its result as the first, and any other as a replay. */
 static void set_outcome(struct request *request)
 {
-	request->result.is_replay = !request->is_maker;
-	if (request->is_maker)
+	request->result.is_replay = request->role != AS_SUBMITTER;
+	if (request->role == AS_SUBMITTER)
 		request->result.outcome = OUTCOME_CREATED;
 	else
 		request->result.outcome = request->is_reuse ? OUTCOME_REUSED : OUTCOME_REPLAYED;
