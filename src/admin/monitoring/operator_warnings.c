@@ -92,21 +92,20 @@ static bool remember(struct operator_warnings *it, const struct store_operation 
 	return true;
 }
 
-static struct str cause_of(const struct gate *gate, struct store_operation write)
+static struct str cause_of(struct store_operation write, const struct next_action *action)
 {
-	const struct next_action next =
-		next_action_of(gate_settings_of(gate, &write), &write, env_wall_ms(gate->env));
-
 	write.reason = STR(""); /* it may quote a response */
-	if (next.stall)
-		return stall_text(&write, &next);
-	return record_is_scheduled(&write)
+	if (action->stall)
+		return stall_text(&write, action);
+	return next_is_by_gateway(action->step)
 		       ? STR("its outcome is unknown, and still being reconciled")
 		       : STR("its outcome is unknown");
 }
 
 static void warn(struct operator_warnings *it, const struct store_operation *write)
 {
+	const struct next_action action = next_action_of(gate_settings_of(it->gate, write), write,
+							 env_wall_ms(it->gate->env));
 	char id[OPERATION_ID_TEXT + 1], next[256];
 	struct log_line line;
 
@@ -121,9 +120,9 @@ static void warn(struct operator_warnings *it, const struct store_operation *wri
 		snprintf(next, sizeof(next),
 			 "%s the upstream, and run `counterfoil op resolve %s --why REASON` with "
 			 "--happened or --did-not.",
-			 write->has_hold	      ? "Unless a retry succeeds, check"
-			 : record_is_scheduled(write) ? "If it stays unknown, check"
-						      : "Check",
+			 action.advice == ADVICE_SAME_KEY  ? "Unless a retry succeeds, check"
+			 : next_is_by_gateway(action.step) ? "If it stays unknown, check"
+							   : "Check",
 			 id);
 	else
 		snprintf(next, sizeof(next), "Run `counterfoil op show %s` for the remedy.", id);
@@ -132,7 +131,7 @@ static void warn(struct operator_warnings *it, const struct store_operation *wri
 	log_text(&line, "state", operation_state_name(write->state));
 	if (write->action.len)
 		log_str(&line, "action", write->action);
-	log_str(&line, "why", cause_of(it->gate, *write));
+	log_str(&line, "why", cause_of(*write, &action));
 	log_text(&line, "next", next);
 	log_end(&line);
 }

@@ -241,7 +241,7 @@ static void tell_wait(struct request *request)
 		return;
 	write.updated_ms = write.sent_ms = env_wall_ms(request->loop->env);
 	write.due_ms = request->command.move.schedule.next_ms;
-	left_s = (promise_time_left_ms(request, write) + 999) / 1000;
+	left_s = (promise_next_action(request, write).recovery_ms + 999) / 1000;
 	problem->after_s = (int)MAX(problem_retry_after(problem), left_s);
 }
 

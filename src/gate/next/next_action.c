@@ -40,6 +40,7 @@ static struct next_action step_of_state(const struct next_facts *facts);
 static struct next_action reconcile(const struct next_facts *facts);
 static struct next_facts next_attempt(const struct next_facts *facts);
 static enum next_send will_send(const struct next_facts *facts);
+static int64_t earliest_send_ms(const struct next_facts *facts);
 static void advise_client(const struct next_facts *facts, struct next_action *next);
 static void advise_operator(const struct next_facts *facts, struct next_action *next);
 static enum next_exemption exemption_of(const struct next_facts *facts);
@@ -56,6 +57,7 @@ struct next_action next_action(const struct next_facts *facts)
 	}
 	next = step_of_state(facts);
 	next.send = will_send(facts);
+	next.send_from_ms = earliest_send_ms(facts);
 	next.finish_by_ms = finish_deadline_ms(facts->policy.action, facts->operation);
 	advise_client(facts, &next);
 	advise_operator(facts, &next);
@@ -344,6 +346,14 @@ static enum next_send will_send(const struct next_facts *facts)
 	return SEND_NEVER;
 }
 
+static int64_t earliest_send_ms(const struct next_facts *facts)
+{
+	if (facts->operation->state != STATE_UNKNOWN)
+		return facts->now_ms;
+	return MAX(MAX(facts->now_ms, next_settled_ms(facts)),
+		   record_retry_after_ms(facts->operation, facts->now_ms));
+}
+
 /* -- 4. what the client and the operator should do --------------------------------- */
 
 static int64_t recovery_ms(const struct next_facts *facts)
@@ -407,6 +417,11 @@ static enum advice advice_of(const struct next_facts *facts, enum next_step step
 
 static void advise_client(const struct next_facts *facts, struct next_action *next)
 {
+	struct next_facts retry = *facts;
+
+	retry.trigger = TRIGGER_RETRY;
+	next->retry_may_resend = facts->operation->state == STATE_UNKNOWN &&
+				 (next_may_resend(&retry) || next_may_resend_after_probe(&retry));
 	next->advice = advice_of(facts, next->step);
 	next->recovery_ms = recovery_ms(facts);
 	if (is_sent_after_hold(facts))

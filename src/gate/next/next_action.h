@@ -130,12 +130,14 @@ struct next_action {
 
 	/* The rest is only set with TRIGGER_NONE. */
 	enum next_send send;
+	int64_t send_from_ms; /* the earliest time of that send */
 	int64_t finish_by_ms; /* the deadline of a write that is being finished; or 0 */
 
 	/* For the client. */
 	enum advice advice;
 	int advice_after_s;
 	int64_t recovery_ms; /* if unknown: how long until a retry gets further; -1: it does not */
+	bool retry_may_resend; /* if unknown: the attempt that a retry starts may resend it */
 
 	/* For an operator. */
 	bool needs_operator;
@@ -154,6 +156,11 @@ struct next_facts next_facts_of(const struct settings *settings,
 				const struct store_operation *operation, int64_t now_ms);
 struct next_action next_action_of(const struct settings *settings,
 				  const struct store_operation *operation, int64_t now_ms);
+
+static inline bool next_is_by_gateway(enum next_step step)
+{
+	return step != NEXT_NOTHING && step < NEXT_CLIENT_RETRY;
+}
 
 /* Parts of that decision. The reconciler checks them again just before it sends, or to back off. */
 

@@ -28,17 +28,14 @@ struct telling {
 	const struct store_operation *operation;
 	const struct settings *settings;
 	int64_t now_ms;
-	const struct store_attempt *attempts; /* NULL: left out */
-	size_t attempt_count;
-	const struct store_command *find; /* with the rules and who retried it; NULL: left out */
+	const struct store_command *find; /* NULL in a list, which has no response or history */
 	const struct action *action;	  /* or NULL */
-	const char *reference_warning;	  /* or NULL */
 	const char *host;		  /* of its upstream; NULL: left out */
-	bool has_downstream_key;
-	bool is_for_caller;
-	bool is_listed; /* so its response was not read */
 	enum viewer viewer;
 };
+
+static bool has_downstream_key(const struct store_operation *operation,
+			       const struct settings *settings);
 
 static void member_hash(struct json_writer *json, const char *name, const struct hash *hash)
 {
@@ -63,8 +60,8 @@ static void write_job(struct json_writer *json, const struct store_job *job)
 /* A list has it for operators, and not for a tool call, whose status is the gateway's. */
 static bool shows_error_status(const struct telling *telling)
 {
-	return !telling->is_listed ||
-	       (!telling->is_for_caller && telling->operation->state == STATE_UNKNOWN &&
+	return telling->find ||
+	       (telling->viewer != VIEWER_CALLER && telling->operation->state == STATE_UNKNOWN &&
 		!str_equal(telling->operation->method, STR(TOOL_CALL_METHOD)));
 }
 
@@ -80,7 +77,7 @@ static void write_response(struct json_writer *json, const struct telling *telli
 		json_integer(json, answer->status);
 	}
 	json_name(json, "response");
-	if (!answer->status || is_last_error || telling->is_listed) {
+	if (!answer->status || is_last_error || !telling->find) {
 		json_null(json);
 		return;
 	}
@@ -376,14 +373,14 @@ static void write_retries(struct json_writer *json, const struct store_command *
 	json_close_array(json);
 }
 
-static void write_attempts(struct json_writer *json, const struct telling *telling)
+static void write_attempts(struct json_writer *json, const struct store_find *find,
+			   bool is_for_caller)
 {
 	json_name(json, "attempts");
 	json_open_array(json);
-	for (size_t i = 0; i < telling->attempt_count; i++) {
-		if (!telling->is_for_caller ||
-		    telling->attempts[i].note_code != NOTE_CODE_OTHER_CALLER)
-			write_attempt(json, &telling->attempts[i], i == 0, telling->is_for_caller);
+	for (size_t i = 0; i < find->attempt_count; i++) {
+		if (!is_for_caller || find->attempts[i].note_code != NOTE_CODE_OTHER_CALLER)
+			write_attempt(json, &find->attempts[i], i == 0, is_for_caller);
 	}
 	json_close_array(json);
 }
@@ -394,7 +391,7 @@ static void write_downstream_key(struct json_writer *json, const struct telling 
 	char room[DOWNSTREAM_KEY_TEXT + 1];
 
 	json_put_text(json, "downstream_key",
-		      telling->has_downstream_key
+		      has_downstream_key(operation, telling->settings)
 			      ? downstream_key_of(&operation->id, operation->probe, room)
 			      : STR(""));
 }
@@ -402,7 +399,8 @@ static void write_downstream_key(struct json_writer *json, const struct telling 
 /* Those of the request that created it. */
 static void write_task(struct json_writer *json, const struct telling *telling)
 {
-	const struct store_attempt *first = telling->attempt_count ? telling->attempts : NULL;
+	const struct store_find *find = telling->find ? store_found(telling->find) : NULL;
+	const struct store_attempt *first = find && find->attempt_count ? find->attempts : NULL;
 	struct str task = first ? first->task : telling->operation->task;
 	struct str run = first ? first->run : telling->operation->run;
 
@@ -448,32 +446,41 @@ static void write_previews(struct json_writer *json, const struct store_find *fi
 	json_close_array(json);
 }
 
+static void write_for_operator(struct json_writer *json, const struct telling *telling,
+			       const struct next_action *next)
+{
+	const struct store_operation *operation = telling->operation;
+	const char *warning =
+		telling->find ? operation_reference_warning(telling->find, telling->settings)
+			      : NULL;
+
+	operator_members_json(json, operation, next);
+	write_task(json, telling);
+	if (operation->has_declared_key)
+		write_unique_per(json, telling);
+	json_name(json, "forwarded");
+	json_integer(json, operation->forwarded);
+	json_name(json, "stopped");
+	json_integer(json, operation->stopped);
+	if (warning)
+		json_pair(json, "reference_warning", str_from(warning));
+}
+
 static void tell(struct json_writer *json, const struct telling *telling)
 {
+	bool is_for_caller = telling->viewer == VIEWER_CALLER;
 	const struct store_operation *operation = telling->operation;
 	const struct next_action next =
 		next_action_of(telling->settings, operation, telling->now_ms);
 
 	json_open_object(json);
-	write_identity(json, operation, telling->is_for_caller);
-	if (!telling->is_for_caller)
+	write_identity(json, operation, is_for_caller);
+	if (!is_for_caller)
 		write_summary(json, telling);
-	write_state(json, operation, telling->is_for_caller);
+	write_state(json, operation, is_for_caller);
 	pending_members_json(json, operation, &next);
-	if (!telling->is_for_caller)
-		operator_members_json(json, operation, &next);
-	if (!telling->is_for_caller)
-		write_task(json, telling);
-	if (!telling->is_for_caller && operation->has_declared_key)
-		write_unique_per(json, telling);
-	if (!telling->is_for_caller) {
-		json_name(json, "forwarded");
-		json_integer(json, operation->forwarded);
-		json_name(json, "stopped");
-		json_integer(json, operation->stopped);
-	}
-	if (telling->reference_warning)
-		json_pair(json, "reference_warning", str_from(telling->reference_warning));
+	if (!is_for_caller)
+		write_for_operator(json, telling, &next);
 	write_job(json, &operation->job);
 	write_response(json, telling);
 	if (telling->find) {
@@ -495,11 +502,11 @@ static void tell(struct json_writer *json, const struct telling *telling)
 		json_name(json, "tenant_digest"); /* 31 bits: enough to tell two requests apart */
 		json_integer(json, operation->tenant >> 32);
 	}
-	if (telling->attempts)
-		write_attempts(json, telling);
+	if (telling->find)
+		write_attempts(json, store_found(telling->find), is_for_caller);
 	if (telling->host)
 		json_pair(json, "host", str_from(telling->host));
-	if (telling->is_for_caller)
+	if (is_for_caller)
 		retry_member_json(json, &next);
 	json_close_object(json);
 }
@@ -512,7 +519,6 @@ static struct telling telling_of(const struct store_operation *operation,
 				.settings = settings,
 				.now_ms = now_ms,
 				.action = operation_action(settings, operation),
-				.is_for_caller = viewer == VIEWER_CALLER,
 				.viewer = viewer};
 }
 
@@ -521,7 +527,6 @@ void operation_listed_json(struct json_writer *json, const struct store_operatio
 {
 	struct telling telling = telling_of(operation, settings, now_ms, viewer);
 
-	telling.is_listed = true;
 	tell(json, &telling);
 }
 
@@ -568,18 +573,12 @@ static const char *host_of(const struct settings *settings, const struct store_o
 void operation_found_json(struct json_writer *json, const struct store_command *find,
 			  const struct settings *settings, int64_t now_ms, enum viewer viewer)
 {
-	static const struct store_attempt none;
 	struct telling telling = telling_of(&find->operation, settings, now_ms, viewer);
 	char host[HOST_TEXT_SIZE];
 
-	telling.attempts = store_found(find)->attempts ? store_found(find)->attempts : &none;
-	telling.attempt_count = store_found(find)->attempt_count;
 	telling.find = find;
-	telling.has_downstream_key = has_downstream_key(&find->operation, settings);
-	if (viewer != VIEWER_CALLER) {
-		telling.reference_warning = operation_reference_warning(find, settings);
+	if (viewer != VIEWER_CALLER)
 		telling.host = host_of(settings, &find->operation, host);
-	}
 	tell(json, &telling);
 }
 
@@ -615,7 +614,6 @@ void operation_list_with_hosts_json(struct json_writer *json, const struct store
 		struct telling telling = telling_of(operation, gate_settings_of(gate, operation),
 						    env_wall_ms(gate->env), viewer);
 
-		telling.is_listed = true;
 		telling.host = host_of(telling.settings, operation, host);
 		tell(json, &telling);
 	}

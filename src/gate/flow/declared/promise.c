@@ -30,17 +30,6 @@ static struct next_facts facts_of(const struct request *request,
 				   .now_ms = env_wall_ms(request->loop->env)};
 }
 
-/* The earliest time of the next send. */
-static int64_t earliest_ms(const struct request *request, int64_t now_ms)
-{
-	const struct store_operation *write = &request->command.operation;
-	const struct next_facts facts = facts_of(request, write);
-
-	if (write->state == STATE_RUNNING)
-		return now_ms;
-	return MAX(MAX(now_ms, next_settled_ms(&facts)), record_retry_after_ms(write, now_ms));
-}
-
 enum next_send promise_will_send(const struct request *request)
 {
 	const struct store_operation *write = &request->command.operation;
@@ -64,13 +53,13 @@ bool promise_is_due(const struct request *request)
 	return record_is_finishing(&request->command.operation) && promise_will_send(request);
 }
 
-int64_t promise_time_left_ms(const struct request *request, struct store_operation write)
+struct next_action promise_next_action(const struct request *request, struct store_operation write)
 {
 	const struct next_facts facts = facts_of(request, &write);
 
 	write.updated_ms -=
 		tap_skipped_ms(request->worker->gate->tap, request->policy.action, &write.id);
-	return next_action(&facts).recovery_ms;
+	return next_action(&facts);
 }
 
 /* NULL unless the request differs from the write that it met. */
@@ -89,18 +78,18 @@ static const char *lead_of_difference(const struct request *request)
 static void promise_to_finish(struct request *request)
 {
 	struct problem_facts *problem = &request->result.problem;
-	int64_t now_ms = env_wall_ms(request->loop->env), from_ms = earliest_ms(request, now_ms);
+	const struct next_action next = promise_next_action(request, request->command.operation);
+	int64_t left_ms = MAX(next.send_from_ms - env_wall_ms(request->loop->env), 0);
 	char from[25], until[25];
 
 	request->result.outcome = OUTCOME_UNKNOWN;
 	*problem = (struct problem_facts){
 		.problem = PROBLEM_OUTCOME_UNKNOWN,
-		.after_s = (int)MIN((from_ms - now_ms) / 1000 + 1, RETRY_AFTER_LIMIT_S),
-		.finish_by_ms =
-			finish_deadline_ms(request->policy.action, &request->command.operation),
+		.after_s = (int)MIN(left_ms / 1000 + 1, RETRY_AFTER_LIMIT_S),
+		.finish_by_ms = next.finish_by_ms,
 		.lead = lead_of_difference(request),
 	};
-	time_format(from_ms, from);
+	time_format(next.send_from_ms, from);
 	time_format(problem->finish_by_ms, until);
 	if (!problem->lead)
 		problem->lead =

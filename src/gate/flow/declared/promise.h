@@ -11,8 +11,8 @@ enum next_send promise_will_send(const struct request *request);
 /* Whether the answer is about an unknown write that the gateway is going to send. */
 bool promise_is_made(const struct request *request);
 
-/* next_action.recovery_ms of that write. A drill may have skipped some of its time. */
-int64_t promise_time_left_ms(const struct request *request, struct store_operation write);
+/* The next action of a write under the request's action. A drill may have skipped some time. */
+struct next_action promise_next_action(const struct request *request, struct store_operation write);
 
 /* Whether the gateway finishes the request's write, so that the request need not wait for it. */
 bool promise_is_due(const struct request *request);

@@ -7,16 +7,6 @@
 #include "gate/background/plan.h"
 #include "gate/flow/declared/promise.h"
 #include "gate/flow/keys/client_key.h"
-#include "gate/profile_key.h"
-
-static bool may_be_resent_only_on_retry(const struct request *request)
-{
-	const struct policy *policy = &request->policy;
-
-	return (policy_is_declared_write(policy) && policy_has_downstream_key(policy)) ||
-	       policy->downstream_key.is_retry_only || profile_key_applies(policy) ||
-	       (policy->action && policy->action->rejects_repeat);
-}
 
 static int64_t upstream_wait_ms(const struct request *request)
 {
@@ -36,7 +26,7 @@ static enum step await_recovery(struct request *request, enum problem problem)
 {
 	const struct store_operation *write = &request->command.operation;
 	int64_t now_ms = env_wall_ms(request->loop->env);
-	int64_t left_ms = promise_time_left_ms(request, *write);
+	int64_t left_ms = promise_next_action(request, *write).recovery_ms;
 
 	request->probe_doubt = write->probe_doubt;
 	/* After a crash, a write is due even if nothing can recover it. */
@@ -75,7 +65,7 @@ enum step retry_recover(struct request *request)
 		return await_recovery(request, problem);
 	/* It may have joined a background look, which does not resend such a write. */
 	if (request->reconciliation == RECONCILE_ASKED && request->epoch == request->looked_epoch &&
-	    may_be_resent_only_on_retry(request))
+	    promise_next_action(request, request->command.operation).retry_may_resend)
 		request->reconciliation = RECONCILE_WILL_ASK_AGAIN;
 	if (!request_has_reconciled(request) && can_find_out(request))
 		return STEP_FIND_OUT;
