@@ -11,10 +11,11 @@
 #include "drill/wire/proxy_message.h"
 
 #include "http/http.h"
+#include "http/response_reader.h"
 
 #include <string.h>
 
-enum { PIECE = 64 * 1024, STATUS_AT = 9, STATUS_DIGITS = 3 };
+enum { PIECE = 64 * 1024 };
 
 static const struct str head_end = {"\r\n\r\n", 4};
 
@@ -29,19 +30,14 @@ static int read_piece(struct proxy_wire *wire, struct buf *out)
 	return n > 0 ? 1 : (int)n;
 }
 
-/* A head from `from` on, its empty line included. False: it never came. */
-static bool read_head(struct proxy_wire *wire, struct buf *out, size_t from, size_t *out_end)
+/* The head, its empty line included. False: it never came. */
+static bool read_head(struct proxy_wire *wire, struct buf *out, size_t *out_end)
 {
-	struct str rest = str_from_index(buf_str(out), from);
-	size_t at = str_index(rest, head_end);
-
-	while (at == rest.len) {
+	while (!str_contains(buf_str(out), head_end)) {
 		if (read_piece(wire, out) <= 0)
 			return false;
-		rest = str_from_index(buf_str(out), from);
-		at = str_index(rest, head_end);
 	}
-	*out_end = from + at + head_end.len;
+	*out_end = str_index(buf_str(out), head_end) + head_end.len;
 	return true;
 }
 
@@ -101,7 +97,7 @@ bool proxy_read_request(struct proxy_wire *client, struct buf *out)
 	bool is_fine;
 
 	buf_init(&bytes, PROXY_MESSAGE_MAX);
-	is_fine = read_head(client, &bytes, 0, &body);
+	is_fine = read_head(client, &bytes, &body);
 	if (is_fine && read_framing(str_of(bytes.at, body), &framing))
 		is_fine = read_body(client, &bytes, body, &framing) == HTTP_BODY_END;
 	if (is_fine)
@@ -110,39 +106,29 @@ bool proxy_read_request(struct proxy_wire *client, struct buf *out)
 	return is_fine && !out->is_spoiled;
 }
 
-/* Of a head that begins at `from`: 100–999, or 0. */
-static int status_of(struct str message, size_t from)
-{
-	struct str digits = str_of(str_from_index(message, from + STATUS_AT).at, STATUS_DIGITS);
-	uint64_t status;
-
-	if (message.len < from + STATUS_AT + STATUS_DIGITS || !str_to_u64(digits, 999, &status))
-		return 0;
-	return (int)status;
-}
-
 enum proxy_answer proxy_read_answer(struct proxy_wire *server, struct buf *out, int *out_status)
 {
-	size_t from = 0, body = 0;
-	struct http_body framing;
+	struct response_reader reader = {0};
+	enum response_step step = RESPONSE_STEP_NONE;
+	struct http_answer head;
+	size_t used = 0;
 	int got = 1;
 
-	*out_status = 0;
-	do { /* interim answers go along with the final one */
-		from = body;
-		if (!read_head(server, out, from, &body))
-			return out->len ? PROXY_ANSWER_HALF : PROXY_ANSWER_NONE;
-		*out_status = status_of(buf_str(out), from);
-	} while (*out_status >= 100 && *out_status < 200);
-	if (*out_status == 204 || *out_status == 304)
-		return PROXY_ANSWER_WHOLE;
-	if (read_framing(str_of(out->at + from, body - from), &framing)) {
-		int r = read_body(server, out, body, &framing);
+	http_answer_init(&head);
+	while (reader.stage != RESPONSE_COMPLETE && step != RESPONSE_STEP_INVALID && got > 0) {
+		struct str rest = str_from_index(buf_str(out), used), data;
 
-		if (r != HTTP_REFUSED)
-			return r == HTTP_BODY_END ? PROXY_ANSWER_WHOLE : PROXY_ANSWER_HALF;
+		step = response_reader_step(&reader, &head, &rest, SIZE_MAX, &data);
+		used = out->len - rest.len;
+		if (step == RESPONSE_STEP_NONE)
+			got = read_piece(server, out);
 	}
-	while (got > 0) /* without usable framing, the response ends with its connection */
+	*out_status = head.status;
+	http_answer_fini(&head);
+	while (step == RESPONSE_STEP_INVALID && got > 0) /* it ends with its connection */
 		got = read_piece(server, out);
-	return got == 0 ? PROXY_ANSWER_WHOLE : PROXY_ANSWER_HALF;
+	if (reader.stage == RESPONSE_COMPLETE ||
+	    (got == 0 && (step == RESPONSE_STEP_INVALID || reader.stage == RESPONSE_UNTIL_CLOSE)))
+		return PROXY_ANSWER_WHOLE;
+	return out->len ? PROXY_ANSWER_HALF : PROXY_ANSWER_NONE;
 }
