@@ -118,7 +118,6 @@ static void read_problem(struct str body, struct arena *mem, struct answer_facts
 	if (!facts->detail.len)
 		facts->detail = answer_text(json, STR("/title"));
 	facts->advice = answer_text(json, STR("/retry/advice"));
-	facts->status_url = answer_text(json, STR("/operation/status_url"));
 	after = json_at(json, STR("/retry/after"));
 	if (after && after->type == JSON_NUMBER)
 		json_number_to_i64(&after->number, &facts->after_s);

@@ -39,7 +39,6 @@ struct answer_facts {
 	struct str detail; /* its sentence */
 	struct str advice; /* of it, or of a 202: retry.advice */
 	int64_t after_s;   /* retry.after, else Retry-After in seconds; 0: none */
-	struct str status_url;
 };
 
 /*

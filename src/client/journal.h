@@ -176,8 +176,7 @@ int journal_settle(struct journal *journal, int64_t id, const struct journal_set
 struct journal_filter {
 	struct str task, step, token; /* empty: any */
 	bool is_open_only;	      /* neither done nor failed */
-	bool is_current_only;
-	size_t limit; /* at most so many */
+	size_t limit;		      /* at most so many */
 };
 
 /* The newest first, without answers' bodies. 0 with *out_entries in `mem`; FAIL_STORE, FAIL_MEMORY.

@@ -61,13 +61,12 @@ int journal_list(struct journal *journal, const struct journal_filter *filter, s
 		"body_file, advice, after_s, reason, attempts, created_ms, changed_ms, 0 "
 		"FROM entry WHERE (?1 IS NULL OR task = ?1) AND (?2 IS NULL OR step = ?2) "
 		"AND (?3 IS NULL OR token = ?3) AND (NOT ?4 OR state NOT IN ('done', 'failed')) "
-		"AND (NOT ?5 OR is_current) ORDER BY id DESC LIMIT ?6");
+		"ORDER BY id DESC LIMIT ?5");
 	journal_bind_text(statement, 1, filter->task);
 	journal_bind_text(statement, 2, filter->step);
 	journal_bind_text(statement, 3, filter->token);
 	sqlite3_bind_int(statement, 4, filter->is_open_only);
-	sqlite3_bind_int(statement, 5, filter->is_current_only);
-	sqlite3_bind_int64(statement, 6, (int64_t)filter->limit);
+	sqlite3_bind_int64(statement, 5, (int64_t)filter->limit);
 	r = read_rows(journal, statement, add_entry, &list, mem, err);
 	if (r == 0) {
 		*out_entries = list.entries;

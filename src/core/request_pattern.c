@@ -197,20 +197,17 @@ static const char *split(struct str text, struct str *method, struct str *path)
 	return wrong ? wrong : check_path(*path);
 }
 
-const char *pattern_list_add(char list[REQUEST_PATTERNS_SIZE], struct str text)
+const char *pattern_read(struct str text, char out[REQUEST_PATTERNS_SIZE])
 {
 	struct str method, path;
 	const char *wrong;
-	size_t used = 0;
 
 	wrong = split(str_equal(text, STR("*")) ? STR("* *") : str_trim(text), &method, &path);
 	if (wrong)
 		return wrong;
-	while (list[used])
-		used += strlen(list + used) + 1;
-	if (used + method.len + path.len + 4 > REQUEST_PATTERNS_SIZE)
-		return "the patterns of this option exceed 8 KiB; combine some with *";
-	memcpy(list + used, method.at, method.len);
-	decode(path, true, list + used + method.len + 1);
+	if (method.len + path.len + 4 > REQUEST_PATTERNS_SIZE)
+		return "the pattern exceeds 8 KiB; shorten it with *";
+	snprintf(out, REQUEST_PATTERNS_SIZE, "%.*s", STR_ARG(method));
+	decode(path, true, out + method.len + 1);
 	return NULL;
 }

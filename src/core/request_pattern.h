@@ -18,17 +18,12 @@ enum { REQUEST_PATTERNS_SIZE = 8192 };
 #define PATTERN_OPERATION "op:"
 
 /* Returns NULL, or a phrase that says what is wrong with `text` and how to fix it. */
-const char *pattern_list_add(char list[REQUEST_PATTERNS_SIZE], struct str text);
+const char *pattern_read(struct str text, char out[REQUEST_PATTERNS_SIZE]);
 
-/* A pattern is a list's entry: its method, a NUL, its glob and a NUL. The last is empty. */
+/* A pattern is its method, a NUL, its glob and a NUL. */
 static inline const char *pattern_glob(const char *pattern)
 {
 	return pattern + strlen(pattern) + 1;
-}
-
-static inline const char *pattern_next(const char *pattern)
-{
-	return pattern_glob(pattern_glob(pattern));
 }
 
 /* What patterns are compared with. A tool call has the method PATTERN_TOOL and its name as path. */

@@ -53,7 +53,7 @@ static const char *read_fields(struct str list, struct arena *mem, struct rule_u
 
 const char *named_pattern_read(struct str text, struct arena *mem, struct named_pattern *out)
 {
-	char list[REQUEST_PATTERNS_SIZE] = "";
+	char pattern[REQUEST_PATTERNS_SIZE];
 	struct str fields, duration;
 	const char *wrong;
 
@@ -64,10 +64,12 @@ const char *named_pattern_read(struct str text, struct arena *mem, struct named_
 	fields = cut_at(&text, STR("by"));
 	if (cut_at(&text, STR("for")).at)
 		return "a duration comes after by and its fields, " EXAMPLE;
-	wrong = pattern_list_add(list, text);
+	wrong = pattern_read(text, pattern);
 	if (wrong)
 		return wrong;
-	out->pattern = arena_str(mem, str_of(list, (size_t)(pattern_next(list) - list))).at;
+	out->pattern =
+		arena_str(mem, str_of(pattern, strlen(pattern) + 1 + strlen(pattern_glob(pattern))))
+			.at;
 	if (!out->pattern || !fields.at)
 		return out->pattern ? NULL : NO_MEMORY;
 

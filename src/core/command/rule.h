@@ -290,7 +290,6 @@ struct rule_approval {
 enum {
 	RULE_PARTS_MAX = 16,	  /* of one rule */
 	RULE_CONDITIONS_MAX = 16, /* of failed_when, and of approval.when */
-	RULE_APPROVERS_MAX = 2,
 	RULE_SECRETS_MAX = 8,
 };
 

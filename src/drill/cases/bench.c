@@ -413,14 +413,14 @@ static bool start_proxy(struct bench *bench)
 	return true;
 }
 
-bool bench_fault(struct bench *bench, enum proxy_fault fault, int64_t delay_ms)
+bool bench_fault(struct bench *bench, enum proxy_fault fault)
 {
 	if (scenario_is_stdio(bench->scenario))
 		return fault == PROXY_DROP_ANSWER || fault == PROXY_HOLD_ANSWER ||
 		       bench_not_applicable(bench, "this network fault cannot occur on stdio");
 	if (!bench->proxy && !start_proxy(bench))
 		return false;
-	proxy_plan(bench->proxy, (struct proxy_plan){.fault = fault, .delay_ms = delay_ms});
+	proxy_plan(bench->proxy, (struct proxy_plan){.fault = fault});
 	return true;
 }
 

@@ -116,7 +116,7 @@ bool bench_retry(struct bench *, const struct strand *, const struct attempt *,
  * The proxy in front of the target, started when it is first asked for; plans its next request.
  * On stdio there is none, and the only fault is that the response is discarded.
  */
-bool bench_fault(struct bench *, enum proxy_fault, int64_t delay_ms);
+bool bench_fault(struct bench *, enum proxy_fault);
 
 /* Run a command of the scenario. */
 bool bench_command(struct bench *, const char *name, struct str command, const struct strand *);

@@ -147,7 +147,7 @@ static bool fail_on_the_wire(struct bench *bench)
 	struct strand strand;
 	struct str words;
 
-	if (!bench_strand(bench, &strand) || !bench_fault(bench, PROXY_RESET_BEFORE, 0) ||
+	if (!bench_strand(bench, &strand) || !bench_fault(bench, PROXY_RESET_BEFORE) ||
 	    !bench_send(bench, &strand, &by_wire, &lost) ||
 	    !bench_retry(bench, &strand, &plain, &last))
 		return false;

@@ -28,7 +28,7 @@ static bool send_with(struct bench *bench, const struct strand *strand, enum pro
 {
 	const struct attempt attempt = {.is_by_proxy = true};
 
-	return bench_fault(bench, fault, 0) && bench_send(bench, strand, &attempt, out_answer);
+	return bench_fault(bench, fault) && bench_send(bench, strand, &attempt, out_answer);
 }
 
 static bool lose(struct bench *bench, enum proxy_fault fault, const char *story)
@@ -92,8 +92,7 @@ bool case_answer_delayed(struct bench *bench)
 	bool is_sent, is_asked;
 
 	if (!bench_strand(bench, &strand) || !be_slow(bench, &strand, &first) ||
-	    !bench_fault(bench, PROXY_HOLD_ANSWER, 0) ||
-	    !bench_begin(bench, &strand, &first, &call))
+	    !bench_fault(bench, PROXY_HOLD_ANSWER) || !bench_begin(bench, &strand, &first, &call))
 		return false;
 	is_sent = bench->proxy ? proxy_wait_sent(bench->proxy, SENT_WITHIN_MS) == 0 : call.is_sent;
 	is_asked = bench_send(bench, &strand, &second, &meanwhile);

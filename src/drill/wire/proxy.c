@@ -406,18 +406,11 @@ static bool exchange(struct connection *connection)
 
 static void pause_answer(struct connection *connection)
 {
-	static const bool never;
 	struct proxy *proxy = connection->proxy;
-	bool is_held = connection->plan.fault == PROXY_HOLD_ANSWER;
 
-	if (is_held)
-		tell(connection, DRILL_AT_WIRE, "response delayed");
-	else
-		tell(connection, DRILL_AT_WIRE, "response delayed by %lld ms",
-		     (long long)connection->plan.delay_ms);
+	tell(connection, DRILL_AT_WIRE, "response delayed");
 	pthread_mutex_lock(&proxy->mutex);
-	wait_for(proxy, is_held ? &proxy->is_released : &never,
-		 is_held ? proxy->settings.timeout_ms : connection->plan.delay_ms);
+	wait_for(proxy, &proxy->is_released, proxy->settings.timeout_ms);
 	pthread_mutex_unlock(&proxy->mutex);
 }
 
@@ -460,7 +453,6 @@ static void carry_out(struct connection *connection)
 			     "closed the connection in the middle of the response");
 		}
 		return;
-	case PROXY_DELAY_ANSWER:
 	case PROXY_HOLD_ANSWER:
 		if (exchange(connection)) {
 			pause_answer(connection);

@@ -28,7 +28,6 @@ enum proxy_fault {
 	PROXY_NONE,
 	PROXY_DROP_ANSWER,  /* the server has answered; the client is hung up on */
 	PROXY_HALF_ANSWER,  /* the client gets the first half of the answer and is hung up on */
-	PROXY_DELAY_ANSWER, /* the answer waits for delay_ms */
 	PROXY_RESET_BEFORE, /* both connections are reset, and nothing has been sent */
 	PROXY_CUT_REQUEST,  /* the server gets the first half of the request, then a reset */
 	PROXY_DUPLICATE, /* the server gets it twice, on two connections; the first answer counts */
@@ -37,7 +36,6 @@ enum proxy_fault {
 
 struct proxy_plan {
 	enum proxy_fault fault;
-	int64_t delay_ms;
 };
 
 /* The server. Texts are borrowed until proxy_stop(). */

@@ -409,9 +409,6 @@ static void the_list_has_the_newest_first(void **state)
 	assert_int_equal(
 		list_of(place, (struct journal_filter){.limit = 9, .is_open_only = true}, &list),
 		2);
-	assert_int_equal(
-		list_of(place, (struct journal_filter){.limit = 9, .is_current_only = true}, &list),
-		2);
 	assert_int_equal(list_of(place,
 				 (struct journal_filter){.limit = 9, .token = first.step.token},
 				 &list),

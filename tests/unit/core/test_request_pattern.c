@@ -10,14 +10,14 @@
 
 static enum pattern_fit fit(const char *glob, const char *method, const char *path)
 {
-	char list[REQUEST_PATTERNS_SIZE] = "";
+	char pattern[REQUEST_PATTERNS_SIZE] = "";
 	enum pattern_fit result;
 	struct arena mem;
 
-	assert_null(pattern_list_add(list, str_from(glob)));
+	assert_null(pattern_read(str_from(glob), pattern));
 	arena_init(&mem, 1024 * 1024);
 	result = pattern_fit(
-		list, &(struct pattern_subject){str_from(method), str_from(path), .mem = &mem});
+		pattern, &(struct pattern_subject){str_from(method), str_from(path), .mem = &mem});
 	arena_fini(&mem);
 	return result;
 }
@@ -86,33 +86,23 @@ static void a_glob_that_could_never_match_is_refused(void **state)
 		{"POST /a /b", "one path"},
 		{"POST /a?b=1", "leave out the query"},
 	};
-	char list[REQUEST_PATTERNS_SIZE] = "";
+	char pattern[REQUEST_PATTERNS_SIZE] = "";
 
 	for (size_t i = 0; i < COUNT(rows); i++) {
-		const char *wrong = pattern_list_add(list, str_from(rows[i][0]));
+		const char *wrong = pattern_read(str_from(rows[i][0]), pattern);
 
 		if (!wrong || !strstr(wrong, rows[i][1]))
 			fail_msg("%s: %s", rows[i][0], wrong ? wrong : "accepted");
 	}
 }
 
-static void a_pattern_is_added_after_the_others(void **state)
-{
-	char list[REQUEST_PATTERNS_SIZE] = "";
-
-	assert_null(pattern_list_add(list, STR("PUT /a")));
-	assert_null(pattern_list_add(list, STR("POST /b")));
-	assert_string_equal(pattern_glob(list), "/a");
-	assert_string_equal(pattern_glob(pattern_next(list)), "/b");
-}
-
-static void the_longest_list_keeps_its_last_byte(void **state)
+static void the_longest_pattern_keeps_its_last_byte(void **state)
 {
 	char glob[REQUEST_PATTERNS_SIZE] = "PUT /";
-	char list[REQUEST_PATTERNS_SIZE] = "";
+	char pattern[REQUEST_PATTERNS_SIZE] = "";
 
 	memset(glob + 5, 'a', sizeof(glob) - 7);
-	assert_non_null(pattern_list_add(list, str_from(glob)));
+	assert_non_null(pattern_read(str_from(glob), pattern));
 	glob[strlen(glob) - 1] = '\0';
 	assert_int_equal(fit(glob, "PUT", glob + 4), FIT_EXACT);
 }
@@ -122,8 +112,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(other_spellings_of_a_path_resemble_it),
 		cmocka_unit_test(a_glob_that_could_never_match_is_refused),
-		cmocka_unit_test(a_pattern_is_added_after_the_others),
-		cmocka_unit_test(the_longest_list_keeps_its_last_byte),
+		cmocka_unit_test(the_longest_pattern_keeps_its_last_byte),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -10,7 +10,6 @@
 struct declaration_entry {
 	uint64_t term, fields;
 	uint64_t host, port; /* a digest of its name; 0 for a tool */
-	uint64_t announced;  /* a digest of the last change that was announced; or 0 */
 	char base_path[80], operation[48], by[48];
 };
 

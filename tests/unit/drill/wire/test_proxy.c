@@ -30,7 +30,7 @@ static struct proxy *wire(enum proxy_fault fault)
 
 	server_start(&server, NULL);
 	proxy = wire_to((struct proxy_settings){.host = "127.0.0.1", .port = server.port});
-	proxy_plan(proxy, (struct proxy_plan){.fault = fault, .delay_ms = 1});
+	proxy_plan(proxy, (struct proxy_plan){.fault = fault});
 	return proxy;
 }
 
@@ -158,16 +158,6 @@ static void test_duplicated(void **state)
 	assert_int_equal(server.whole, 2);
 	assert_int_equal(server.over, 2);
 	told_wait(&told, "for the duplicate");
-	end(proxy);
-}
-
-static void test_delayed(void **state)
-{
-	struct proxy *proxy = wire(PROXY_DELAY_ANSWER);
-	struct seen seen = client_ask(proxy_port(proxy), request);
-
-	assert_answer(&seen, 1);
-	told_wait(&told, "response delayed by 1 ms");
 	end(proxy);
 }
 
@@ -320,7 +310,6 @@ int main(void)
 		cmocka_unit_test(test_reset_before),
 		cmocka_unit_test(test_cut),
 		cmocka_unit_test(test_duplicated),
-		cmocka_unit_test(test_delayed),
 		cmocka_unit_test(test_held),
 		cmocka_unit_test(test_stopped_while_held),
 		cmocka_unit_test(test_stopped_within_a_request),
