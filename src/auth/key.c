@@ -86,12 +86,6 @@ void key_digest(struct str text, struct hash *out_digest)
 
 /* -- records ----------------------------------------------------------------------- */
 
-static void write_number(struct json_writer *json, const char *name, int64_t number)
-{
-	json_name(json, name);
-	json_integer(json, number);
-}
-
 /*
  * Release 0.5.0 ignores `task`, and drops it when it rewrites a record. So the digest of a task's
  * key is stored inverted, and matches no key there. This converts in both directions.
@@ -128,10 +122,10 @@ void key_record_write(const struct key_record *record, struct buf *out)
 	for (size_t i = 0; i < record->action_count; i++)
 		json_string(&json, record->actions[i]);
 	json_close_array(&json);
-	write_number(&json, "created_ms", record->created_ms);
-	write_number(&json, "expires_ms", record->expires_ms);
+	json_put_integer(&json, "created_ms", record->created_ms);
+	json_put_integer(&json, "expires_ms", record->expires_ms);
 	json_pair(&json, "created_by", record->created_by);
-	write_number(&json, "revoked_ms", record->revoked_ms);
+	json_put_integer(&json, "revoked_ms", record->revoked_ms);
 	json_pair(&json, "revoked_by", record->revoked_by);
 	json_pair(&json, "revoked_why", record->revoked_why);
 	json_close_object(&json);

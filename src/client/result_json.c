@@ -26,7 +26,7 @@ void result_json_write(struct json_writer *json, const struct delivery_result *r
 	result_json_answer(json, &result->answer);
 	json_name(json, "gate");
 	json_boolean(json, result->is_gate);
-	result_json_count(json, "attempts", result->attempts);
+	json_put_integer(json, "attempts", result->attempts);
 	json_put_text(json, "source", str_from(result->source));
 	if (result->is_local) {
 		json_name(json, "local");
@@ -38,18 +38,12 @@ void result_json_write(struct json_writer *json, const struct delivery_result *r
 	json_close_object(json);
 }
 
-void result_json_count(struct json_writer *json, const char *name, int64_t number)
-{
-	json_name(json, name);
-	json_integer(json, number);
-}
-
 void result_json_retry(struct json_writer *json, struct str advice, int64_t after_s)
 {
 	json_name(json, "retry");
 	json_open_object(json);
 	json_put_text(json, "advice", advice);
-	result_json_count(json, "after", after_s);
+	json_put_integer(json, "after", after_s);
 	json_close_object(json);
 }
 

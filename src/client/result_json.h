@@ -18,7 +18,5 @@ void result_json_step(struct json_writer *json, const struct step *step);
 void result_json_answer(struct json_writer *json, const struct kept_answer *answer);
 /* retry, with its advice and seconds; */
 void result_json_retry(struct json_writer *json, struct str advice, int64_t after_s);
-/* and any number. */
-void result_json_count(struct json_writer *json, const char *name, int64_t number);
 
 #endif

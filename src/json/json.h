@@ -116,8 +116,9 @@ struct json_value *json_member(const struct json_value *object, struct str name)
  */
 const struct json_value *json_at(const struct json_value *value, struct str pointer);
 
-/* The same two look-ups for a string. Empty if the value is missing or has another type. */
+/* Look-ups for one type. Empty, or `otherwise`, if the value is missing or has another type. */
 struct str json_member_str(const struct json_value *object, const char *name);
+int64_t json_member_integer(const struct json_value *object, const char *name, int64_t otherwise);
 struct str json_str_at(const struct json_value *value, struct str pointer);
 
 /* Whether the value at `pointer`, or one that the pointer passes through, is uncertain. */
@@ -176,9 +177,11 @@ void json_null(struct json_writer *writer);
 void json_time(struct json_writer *writer, int64_t wall_ms); /* RFC 3339 */
 void json_raw(struct json_writer *writer, struct str json);  /* one whole value, as it is */
 
-/* A member with its value: a text, null where it is empty; a time. */
+/* A member with its value: a text, null where it is empty; a time; a number; a boolean. */
 void json_put_text(struct json_writer *writer, const char *name, struct str text);
 void json_put_time(struct json_writer *writer, const char *name, int64_t wall_ms);
+void json_put_integer(struct json_writer *writer, const char *name, int64_t number);
+void json_put_boolean(struct json_writer *writer, const char *name, bool value);
 
 /* Is it UTF-8 from end to end? What goes through json_string() unchanged is. */
 bool json_is_utf8(struct str text);

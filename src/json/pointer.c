@@ -108,6 +108,16 @@ struct str json_member_str(const struct json_value *object, const char *name)
 	return value && value->type == JSON_STRING ? value->string : STR("");
 }
 
+int64_t json_member_integer(const struct json_value *object, const char *name, int64_t otherwise)
+{
+	const struct json_value *value = json_member(object, str_from(name));
+	int64_t number;
+
+	return value && value->type == JSON_NUMBER && json_number_to_i64(&value->number, &number)
+		       ? number
+		       : otherwise;
+}
+
 struct str json_str_at(const struct json_value *value, struct str pointer)
 {
 	value = json_at(value, pointer);

@@ -235,3 +235,15 @@ void json_put_time(struct json_writer *writer, const char *name, int64_t wall_ms
 	json_name(writer, name);
 	json_time(writer, wall_ms);
 }
+
+void json_put_integer(struct json_writer *writer, const char *name, int64_t number)
+{
+	json_name(writer, name);
+	json_integer(writer, number);
+}
+
+void json_put_boolean(struct json_writer *writer, const char *name, bool value)
+{
+	json_name(writer, name);
+	json_boolean(writer, value);
+}

@@ -106,16 +106,6 @@ static void hash_whose(struct str account, struct str token, struct hash *out_ha
 	hasher_end(&hasher, out_hash);
 }
 
-static int64_t number_of(const struct json_value *value, const char *name)
-{
-	const struct json_value *member = json_member(value, str_from(name));
-	int64_t number;
-
-	return member && member->type == JSON_NUMBER && json_number_to_i64(&member->number, &number)
-		       ? number
-		       : 0;
-}
-
 /* One that is not told leaves the one before as it is, as in the store. 0, FAIL_MEMORY. */
 static int take_text(struct told_text *told, const struct json_value *value, const char *name)
 {
@@ -136,13 +126,13 @@ static int take_text(struct told_text *told, const struct json_value *value, con
 static int take_in(struct told *told, const struct json_value *value)
 {
 	struct str digest = audit_member(value, "digest");
-	int64_t status = number_of(value, "status");
+	int64_t status = json_member_integer(value, "status", 0);
 	int r;
 
 	(void)hex_read(audit_member(value, "fingerprint"), told->fingerprint.bytes, HASH_SIZE);
 	hash_whose(audit_member(value, "account"), audit_member(value, "token"), &told->whose);
 	if (operation_state_from(audit_member(value, "to"), &told->state)) {
-		told->epoch = (uint32_t)number_of(value, "epoch");
+		told->epoch = (uint32_t)json_member_integer(value, "epoch", 0);
 		told->status = 0;
 	}
 	if (status && hex_read(digest, told->digest.bytes, HASH_SIZE))

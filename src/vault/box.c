@@ -107,12 +107,6 @@ static void write_hex(struct json_writer *json, const char *name, const uint8_t 
 	json_string(json, str_of(hex, 2 * size));
 }
 
-static void write_number(struct json_writer *json, const char *name, int64_t number)
-{
-	json_name(json, name);
-	json_integer(json, number);
-}
-
 static void write_master(struct json_writer *json, const struct box *box)
 {
 	json_name(json, "master");
@@ -121,8 +115,8 @@ static void write_master(struct json_writer *json, const struct box *box)
 	json_text(json, box->has_passphrase ? "argon2id" : "raw");
 	if (box->has_passphrase) {
 		write_hex(json, "salt", box->salt, sizeof(box->salt));
-		write_number(json, "passes", box->passes);
-		write_number(json, "memory_kib", box->memory_kib);
+		json_put_integer(json, "passes", box->passes);
+		json_put_integer(json, "memory_kib", box->memory_kib);
 	}
 	json_close_object(json);
 }
@@ -133,7 +127,7 @@ void box_write(const struct box *box, struct buf *out)
 
 	json_writer_init(&json, out);
 	json_open_object(&json);
-	write_number(&json, "version", 1);
+	json_put_integer(&json, "version", 1);
 	write_master(&json, box);
 	json_name(&json, "keys");
 	json_open_array(&json);
@@ -141,8 +135,8 @@ void box_write(const struct box *box, struct buf *out)
 		const struct box_key *key = &box->keys[i];
 
 		json_open_object(&json);
-		write_number(&json, "number", key->number);
-		write_number(&json, "made_ms", key->made_ms);
+		json_put_integer(&json, "number", key->number);
+		json_put_integer(&json, "made_ms", key->made_ms);
 		write_hex(&json, "wrapped", key->wrapped, sizeof(key->wrapped));
 		json_close_object(&json);
 	}

@@ -102,12 +102,7 @@ static bool is_wanted(const struct looking *looking, const struct audit_entry *e
 /* When it happened: a note is written later. */
 static int64_t time_of(const struct audit_entry *entry)
 {
-	const struct json_value *at = entry->value ? json_member(entry->value, STR("at_ms")) : NULL;
-	int64_t at_ms;
-
-	if (at && at->type == JSON_NUMBER && json_number_to_i64(&at->number, &at_ms))
-		return at_ms;
-	return (int64_t)entry->entry.time_ms;
+	return json_member_integer(entry->value, "at_ms", (int64_t)entry->entry.time_ms);
 }
 
 static void write_entry(struct looking *looking, const struct audit_entry *entry, const char *time)

@@ -13,8 +13,6 @@
 #include "audit/verify/verification.h"
 #include "gate/peers/peers.h"
 
-enum { TIME_TEXT = 25 };
-
 /* On the run's thread. */
 static void ended(void *owner, const struct verification_end *end)
 {
@@ -77,15 +75,6 @@ void admin_verification_free(struct admin *admin)
 	admin->verification = NULL;
 }
 
-static void write_time(struct json_writer *json, const char *name, int64_t wall_ms)
-{
-	char text[TIME_TEXT];
-
-	time_format(wall_ms, text);
-	json_name(json, name);
-	json_text(json, text);
-}
-
 static void write_last(struct json_writer *json, const struct verification_look *look)
 {
 	json_name(json, "last");
@@ -94,8 +83,8 @@ static void write_last(struct json_writer *json, const struct verification_look 
 		return;
 	}
 	json_open_object(json);
-	write_time(json, "begun", look->last.begun_ms);
-	write_time(json, "ended", look->last.ended_ms);
+	json_put_time(json, "begun", look->last.begun_ms);
+	json_put_time(json, "ended", look->last.ended_ms);
 	if (look->last.is_whole) {
 		verify_report_write(&look->last.report, json);
 	} else {
@@ -116,7 +105,7 @@ void api_verification_write(struct api_call *call, struct json_writer *json)
 	json_name(json, "running");
 	json_boolean(json, look.is_running);
 	if (look.is_running) {
-		write_time(json, "begun", look.begun_ms);
+		json_put_time(json, "begun", look.begun_ms);
 		json_name(json, "walked");
 		json_integer(json, (int64_t)look.walked);
 	}

@@ -39,20 +39,10 @@ static const struct store_request_row *last_attempt(const struct store_requests 
 	return NULL;
 }
 
-static int64_t number_at(const struct json_value *object, const char *name)
-{
-	const struct json_value *value = json_member(object, str_from(name));
-	int64_t number;
-
-	return value && value->type == JSON_NUMBER && json_number_to_i64(&value->number, &number)
-		       ? number
-		       : 0;
-}
-
 void run_writes_add_trimmed(const struct json_value *run, struct run_totals *totals)
 {
-	int64_t writes = number_at(run, "write_count");
-	int64_t missing = number_at(run, "replay_count") - totals->replayed;
+	int64_t writes = json_member_integer(run, "write_count", 0);
+	int64_t missing = json_member_integer(run, "replay_count", 0) - totals->replayed;
 
 	if (missing > 0 && totals->writes + missing <= writes) {
 		totals->writes += missing;
@@ -68,7 +58,8 @@ void run_writes_add_trimmed(const struct json_value *run, struct run_totals *tot
 static bool is_settled(const struct store_requests *writes, const struct run_totals *totals,
 		       bool is_open, const struct json_value *item)
 {
-	bool is_one = number_at(item, "count") == 1; /* a line names only its newest operation */
+	bool is_one = json_member_integer(item, "count", 0) ==
+		      1; /* a line names only its newest operation */
 	const struct store_request_row *row;
 	struct operation_id id;
 
@@ -101,7 +92,7 @@ void run_writes_update_report(const struct store_requests *writes, const struct 
 			items->array.items[kept++] = items->array.items[i];
 	}
 	items->array.count = kept;
-	if (!kept && !number_at(attention, "omitted"))
+	if (!kept && !json_member_integer(attention, "omitted", 0))
 		attention->type = JSON_NULL;
 }
 

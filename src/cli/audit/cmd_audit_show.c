@@ -161,13 +161,7 @@ static bool is_wanted(struct show *show, const struct audit_record *record, cons
 /* When it happened: a note is written later. */
 static int64_t time_of(const struct audit_record *record)
 {
-	const struct json_value *at =
-		record->value ? json_member(record->value, STR("at_ms")) : NULL;
-	int64_t at_ms;
-
-	if (at && at->type == JSON_NUMBER && json_number_to_i64(&at->number, &at_ms))
-		return at_ms;
-	return (int64_t)record->entry.time_ms;
+	return json_member_integer(record->value, "at_ms", (int64_t)record->entry.time_ms);
 }
 
 static void append_json(struct show *show, const struct audit_record *record, const char *time)

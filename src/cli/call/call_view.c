@@ -91,7 +91,7 @@ static void write_entry(struct json_writer *json, const struct journal_entry *en
 	json_boolean(json, entry->is_owner_alive);
 	json_name(json, "gate");
 	json_boolean(json, entry->is_gate);
-	result_json_count(json, "attempts", entry->attempts);
+	json_put_integer(json, "attempts", entry->attempts);
 	json_put_time(json, "created", entry->created_ms);
 	json_put_time(json, "changed", entry->changed_ms);
 	result_json_retry(json, entry->advice, entry->after_s);

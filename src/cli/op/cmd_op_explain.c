@@ -403,8 +403,7 @@ static int write_report(struct inquiry *inquiry, struct buf *out)
 			r = append(&inquiry->entries, entries.array.items[e], mem);
 	}
 	json_close_array(&json);
-	json_name(&json, "rejected");
-	json_integer(&json, (int64_t)inquiry->rejected.array.count);
+	json_put_integer(&json, "rejected", (int64_t)inquiry->rejected.array.count);
 	explain_coverage_write(&inquiry->coverage, &json);
 	json_close_object(&json);
 	for (size_t e = 0; r == EXIT_DONE && e < inquiry->rejected.array.count; e++)

@@ -18,8 +18,8 @@ void explain_coverage_write(const struct explain_coverage *coverage, struct json
 		json_name(json, "searched");
 		json_open_object(json);
 		json_put_text(json, "oldest", audit_member(coverage->searched, "oldest"));
-		json_name(json, "retention_ms");
-		json_integer(json, op_member_number(coverage->searched, "retention_ms"));
+		json_put_integer(json, "retention_ms",
+				 op_member_number(coverage->searched, "retention_ms"));
 		json_close_object(json);
 	}
 	if (coverage->identical.type == JSON_ARRAY) {
@@ -28,19 +28,15 @@ void explain_coverage_write(const struct explain_coverage *coverage, struct json
 		for (size_t i = 0; i < op_count(&coverage->identical); i++)
 			json_string(json, audit_member(coverage->identical.array.items[i], "id"));
 		json_close_array(json);
-		json_name(json, "identical_partial");
-		json_boolean(json, coverage->has_older_operations);
+		json_put_boolean(json, "identical_partial", coverage->has_older_operations);
 	}
 	if (!coverage->has_read_responses)
 		return;
 	json_name(json, "responses");
 	json_open_object(json);
-	json_name(json, "read");
-	json_integer(json, coverage->read_count);
-	json_name(json, "unreadable");
-	json_integer(json, coverage->unreadable_count);
-	json_name(json, "partial");
-	json_boolean(json, coverage->has_older_responses);
+	json_put_integer(json, "read", coverage->read_count);
+	json_put_integer(json, "unreadable", coverage->unreadable_count);
+	json_put_boolean(json, "partial", coverage->has_older_responses);
 	json_close_object(json);
 }
 

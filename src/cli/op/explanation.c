@@ -35,12 +35,6 @@ static void put(struct merge *merge, struct str name, const struct json_value *v
 		merge->json->out->is_spoiled = true;
 }
 
-static void put_number(struct merge *merge, const char *name, int64_t number)
-{
-	json_name(merge->json, name);
-	json_integer(merge->json, number);
-}
-
 /* `names` is a list like "agent at=time": copy `agent`, and copy `time` as `at`. */
 static void copy(struct merge *merge, const struct json_value *from, const char *names)
 {
@@ -149,10 +143,8 @@ static struct str write_logged_attempt(struct merge *merge, const struct sources
 	     "at=time by agent credential task step request_id=request trace_id run client note");
 	json_pair(merge->json, "outcome", str_from(outcome_name(attempt.outcome)));
 	json_put_text(merge->json, "handling", handling);
-	if (!is_first && attempt_is_held(&attempt)) {
-		json_name(merge->json, "held");
-		json_boolean(merge->json, true);
-	}
+	if (!is_first && attempt_is_held(&attempt))
+		json_put_boolean(merge->json, "held", true);
 	return handling;
 }
 
@@ -219,15 +211,14 @@ void explanation_write(const struct json_value *stored, const struct json_value 
 		copy_all(&merge, stored);
 	else
 		write_logged_operation(&merge);
-	json_name(json, "purged");
-	json_boolean(json, !stored);
+	json_put_boolean(json, "purged", !stored);
 	json_name(json, "attempts");
 	json_open_array(json);
 	write_attempts(&merge, stored);
 	json_close_array(json);
-	put_number(&merge, "requests", merge.requests);
-	put_number(&merge, "unlisted", merge.unlisted);
+	json_put_integer(json, "requests", merge.requests);
+	json_put_integer(json, "unlisted", merge.unlisted);
 	for (size_t i = 0; i < HANDLINGS; i++)
-		put_number(&merge, handlings[i], merge.counts[i]);
+		json_put_integer(json, handlings[i], merge.counts[i]);
 	json_close_object(json);
 }

@@ -65,12 +65,7 @@ bool op_any_has(const struct json_value *array, const char *name)
 
 int64_t op_member_number(const struct json_value *object, const char *name)
 {
-	const struct json_value *value = op_member(object, name);
-	int64_t number;
-
-	return value && value->type == JSON_NUMBER && json_number_to_i64(&value->number, &number)
-		       ? number
-		       : 0;
+	return json_member_integer(object, name, 0);
 }
 
 static bool is_true(const struct json_value *value)

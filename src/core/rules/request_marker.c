@@ -127,12 +127,6 @@ static void write_value(struct json_writer *json, const char *name, const struct
 		json->out->is_spoiled = true;
 }
 
-static void write_number(struct json_writer *json, const char *name, int64_t number)
-{
-	json_name(json, name);
-	json_integer(json, number);
-}
-
 void request_marker_write(const struct rule_marker *rule, struct str value, struct arena *mem,
 			  struct buf *out)
 {
@@ -146,12 +140,12 @@ void request_marker_write(const struct rule_marker *rule, struct str value, stru
 	write_value(&json, "append", rule->append, mem);
 	write_value(&json, "add", rule->add, mem);
 	write_value(&json, "defaults", rule->defaults, mem);
-	write_number(&json, "in", rule->place);
-	write_number(&json, "format", rule->format);
-	write_number(&json, "nested", rule->nesting);
-	write_number(&json, "length", rule->length);
-	write_number(&json, "max_length", rule->max_length);
-	write_number(&json, "create", rule->creates);
+	json_put_integer(&json, "in", rule->place);
+	json_put_integer(&json, "format", rule->format);
+	json_put_integer(&json, "nested", rule->nesting);
+	json_put_integer(&json, "length", rule->length);
+	json_put_integer(&json, "max_length", rule->max_length);
+	json_put_integer(&json, "create", rule->creates);
 	json_close_object(&json);
 }
 

@@ -10,12 +10,6 @@ static void member_text(struct json_writer *json, const char *name, const char *
 	json_text(json, value);
 }
 
-static void member_boolean(struct json_writer *json, const char *name, bool value)
-{
-	json_name(json, name);
-	json_boolean(json, value);
-}
-
 /* Seconds; null: forever. */
 static void member_duration(struct json_writer *json, const char *name, int64_t ms)
 {
@@ -109,14 +103,14 @@ void action_rules_json(struct json_writer *json, const struct settings *settings
 	json_name(json, "rules");
 	json_open_object(json);
 	member_text(json, "dispatch", action->is_outbox ? "outbox" : "sync");
-	member_boolean(json, "needs_token",
-		       !action->is_natural && !action->inbox.is_declared &&
-			       (!policy_has_business_key(&policy) ||
-				rule_is_by_idempotency_key(&action->unique)));
-	member_boolean(json, "inbox", action->inbox.is_declared);
-	member_boolean(json, "downstream_key", policy_has_downstream_key(&policy));
-	member_boolean(json, "probe", action->probe.get.len > 0);
-	member_boolean(json, "lookup", action->lookup.get.len > 0);
+	json_put_boolean(json, "needs_token",
+			 !action->is_natural && !action->inbox.is_declared &&
+				 (!policy_has_business_key(&policy) ||
+				  rule_is_by_idempotency_key(&action->unique)));
+	json_put_boolean(json, "inbox", action->inbox.is_declared);
+	json_put_boolean(json, "downstream_key", policy_has_downstream_key(&policy));
+	json_put_boolean(json, "probe", action->probe.get.len > 0);
+	json_put_boolean(json, "lookup", action->lookup.get.len > 0);
 	if (rule_has_unique(&action->unique))
 		write_unique(json, action);
 	if (action->may_differ.count) {

@@ -72,27 +72,20 @@ static void write_response(struct json_writer *json, const struct telling *telli
 	bool is_last_error = (answer->status >= 400 && operation_is_open(operation->state)) ||
 			     record_is_doubted(operation);
 
-	if (is_last_error && shows_error_status(telling)) {
-		json_name(json, "upstream_status");
-		json_integer(json, answer->status);
-	}
+	if (is_last_error && shows_error_status(telling))
+		json_put_integer(json, "upstream_status", answer->status);
 	json_name(json, "response");
 	if (!answer->status || is_last_error || !telling->find) {
 		json_null(json);
 		return;
 	}
 	json_open_object(json);
-	json_name(json, "status");
-	json_integer(json, answer->status);
-	json_name(json, "length");
-	json_integer(json, (int64_t)answer->length);
+	json_put_integer(json, "status", answer->status);
+	json_put_integer(json, "length", (int64_t)answer->length);
 	member_hash(json, "digest", &answer->digest);
-	json_name(json, "kept");
-	json_boolean(json, answer->is_kept);
-	if (record_has_supplied_response(operation)) {
-		json_name(json, "supplied");
-		json_boolean(json, true);
-	}
+	json_put_boolean(json, "kept", answer->is_kept);
+	if (record_has_supplied_response(operation))
+		json_put_boolean(json, "supplied", true);
 	json_close_object(json);
 }
 
@@ -128,13 +121,10 @@ static void write_attempt(struct json_writer *json, const struct store_attempt *
 		json_put_text(json, "credential", attempt->credential);
 		json_put_text(json, "handling", str_from(attempt_handling(attempt, is_first)));
 	}
-	if (!is_for_caller && attempt_is_held(attempt)) {
-		json_name(json, "held");
-		json_boolean(json, true);
-	}
+	if (!is_for_caller && attempt_is_held(attempt))
+		json_put_boolean(json, "held", true);
 	if (!is_for_caller && !is_first && attempt_is_refused(attempt)) {
-		json_name(json, "refused");
-		json_boolean(json, true);
+		json_put_boolean(json, "refused", true);
 		json_put_text(json, "problem", attempt->problem);
 		json_put_text(json, "differs_in", attempt->differs_in);
 	}
@@ -201,8 +191,7 @@ static void write_http_write(struct json_writer *json, const struct store_operat
 	json_pair(json, "method", write->method);
 	json_pair(json, "path", path_mask(write->path, &room));
 	json_pair(json, "state", str_from(operation_state_name(write->state)));
-	json_name(json, "dispatched");
-	json_boolean(json, write->is_dispatched);
+	json_put_boolean(json, "dispatched", write->is_dispatched);
 	json_close_object(json);
 }
 
@@ -210,8 +199,7 @@ static void write_http_writes(struct json_writer *json, const struct store_opera
 {
 	if (!call->write_count)
 		return;
-	json_name(json, "tool_error");
-	json_boolean(json, call->state == STATE_FAILED);
+	json_put_boolean(json, "tool_error", call->state == STATE_FAILED);
 	json_name(json, "http_writes");
 	json_open_array(json);
 	for (size_t i = 0; i < call->write_count; i++)
@@ -253,22 +241,17 @@ static void write_state(struct json_writer *json, const struct store_operation *
 	json_text(json,
 		  operation_state_name(call_writes_belie_failure(operation) ? STATE_COMPLETED
 									    : operation->state));
-	if (record_is_erased(operation)) {
-		json_name(json, "erased");
-		json_boolean(json, true);
-	}
+	if (record_is_erased(operation))
+		json_put_boolean(json, "erased", true);
 	write_http_writes(json, operation);
-	json_name(json, "epoch");
-	json_integer(json, operation->epoch);
+	json_put_integer(json, "epoch", operation->epoch);
 	json_put_time(json, "created", operation->created_ms);
 	json_put_time(json, "updated", operation->updated_ms);
 	if (!is_for_caller && operation->state == STATE_UNKNOWN && operation->sent_ms)
 		json_put_time(json, "first_sent", operation->sent_ms);
 	json_put_time(json, "expires", operation->expires_ms);
-	json_name(json, "dispatched");
-	json_boolean(json, operation->is_dispatched);
-	json_name(json, "tries");
-	json_integer(json, operation->tries);
+	json_put_boolean(json, "dispatched", operation->is_dispatched);
+	json_put_integer(json, "tries", operation->tries);
 	json_name(json, "due");
 	if (record_is_scheduled(operation))
 		json_time(json, operation->due_ms);
@@ -280,13 +263,10 @@ static void write_state(struct json_writer *json, const struct store_operation *
 	json_put_text(json, "resource", resource);
 	write_reason(json, operation);
 	if (!is_for_caller && operation->state == STATE_UNKNOWN &&
-	    operation->reason_code == REASON_TIMEOUT) {
-		json_name(json, "timed_out");
-		json_boolean(json, true);
-	}
+	    operation->reason_code == REASON_TIMEOUT)
+		json_put_boolean(json, "timed_out", true);
 	json_put_text(json, "decided_by", operation->decided_by);
-	json_name(json, "attempt_count");
-	json_integer(json, operation->attempts);
+	json_put_integer(json, "attempt_count", operation->attempts);
 }
 
 static void write_lock(struct json_writer *json, const struct store_rule_view *view)
@@ -297,17 +277,13 @@ static void write_lock(struct json_writer *json, const struct store_rule_view *v
 	json_name(json, "lock");
 	json_open_object(json);
 	json_put_text(json, "name", view->lock_name);
-	json_name(json, "holds");
-	json_boolean(json, view->holds_lock);
-	json_name(json, "waits");
-	json_boolean(json, view->waits_for_lock);
+	json_put_boolean(json, "holds", view->holds_lock);
+	json_put_boolean(json, "waits", view->waits_for_lock);
 	json_name(json, "holder");
 	operation_id_write(&view->holder, holder);
 	json_text(json, memcmp(&view->holder, &nobody, sizeof(nobody)) ? holder : NULL);
-	json_name(json, "fence");
-	json_integer(json, (int64_t)view->fence);
-	json_name(json, "version");
-	json_integer(json, (int64_t)view->lock_version);
+	json_put_integer(json, "fence", (int64_t)view->fence);
+	json_put_integer(json, "version", (int64_t)view->lock_version);
 	json_close_object(json);
 }
 
@@ -320,12 +296,10 @@ static void write_budget(struct json_writer *json, const struct action *action,
 	json_name(json, "currency");
 	json_text(json, view->currency);
 	if (action && action->currency_digits.count) {
-		json_name(json, "digits");
-		json_integer(json,
-			     money_digits(&action->currency_digits, str_from(view->currency)));
+		json_put_integer(json, "digits",
+				 money_digits(&action->currency_digits, str_from(view->currency)));
 	}
-	json_name(json, "spends");
-	json_integer(json, view->spends);
+	json_put_integer(json, "spends", view->spends);
 	budget_room_json(json, view);
 	json_close_object(json);
 }
@@ -353,10 +327,8 @@ static void write_rules(struct json_writer *json, const struct action *action,
 		write_lock(json, view);
 	if (view->has_budget)
 		write_budget(json, action, view);
-	if (view->opens_budget) {
-		json_name(json, "opens_budget");
-		json_boolean(json, true);
-	}
+	if (view->opens_budget)
+		json_put_boolean(json, "opens_budget", true);
 	json_close_object(json);
 }
 
@@ -458,10 +430,8 @@ static void write_for_operator(struct json_writer *json, const struct telling *t
 	write_task(json, telling);
 	if (operation->has_declared_key)
 		write_unique_per(json, telling);
-	json_name(json, "forwarded");
-	json_integer(json, operation->forwarded);
-	json_name(json, "stopped");
-	json_integer(json, operation->stopped);
+	json_put_integer(json, "forwarded", operation->forwarded);
+	json_put_integer(json, "stopped", operation->stopped);
 	if (warning)
 		json_pair(json, "reference_warning", str_from(warning));
 }
@@ -490,10 +460,8 @@ static void tell(struct json_writer *json, const struct telling *telling)
 				     telling->viewer, telling->find->mem);
 		approval_earlier_json(json, telling->find, telling->action, telling->viewer);
 		write_rules(json, telling->action, &telling->find->view);
-		if (telling->find->view.can_free_key) {
-			json_name(json, "can_free_key");
-			json_boolean(json, true);
-		}
+		if (telling->find->view.can_free_key)
+			json_put_boolean(json, "can_free_key", true);
 		write_retries(json, telling->find);
 		write_previews(json, store_found(telling->find));
 	}
@@ -585,10 +553,8 @@ void operation_found_json(struct json_writer *json, const struct store_command *
 static void end_list(struct json_writer *json, const struct store_command *list)
 {
 	json_close_array(json);
-	if (list->list.withheld_count) {
-		json_name(json, "withheld");
-		json_integer(json, (int64_t)list->list.withheld_count);
-	}
+	if (list->list.withheld_count)
+		json_put_integer(json, "withheld", (int64_t)list->list.withheld_count);
 	list_next_json(json, list->page.has_more ? &list->page.next_before : NULL, "");
 }
 

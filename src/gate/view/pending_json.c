@@ -41,12 +41,6 @@ static const char *const stalls[] = {
 		"another write took its lock after a 401, and its client has not retried",
 };
 
-static void put_boolean(struct json_writer *json, const char *name, bool value)
-{
-	json_name(json, name);
-	json_boolean(json, value);
-}
-
 /* A reader may expect the gateway to send such a write, so `false` is worth saying. */
 static bool is_or_was_the_gateways(const struct store_operation *operation)
 {
@@ -60,7 +54,7 @@ void pending_members_json(struct json_writer *json, const struct store_operation
 			  const struct next_action *next)
 {
 	if (operation->state == STATE_UNKNOWN) {
-		put_boolean(json, "needs_operator", next->needs_operator);
+		json_put_boolean(json, "needs_operator", next->needs_operator);
 		json_name(json, "blocks_until");
 		if (blocking_end_ms(operation) == INT64_MAX)
 			json_null(json);
@@ -69,11 +63,11 @@ void pending_members_json(struct json_writer *json, const struct store_operation
 		json_put_text(json, "unblocked_by", str_from(exemptions[next->exemption]));
 	}
 	if (operation->is_unfinished)
-		put_boolean(json, "unfinished", true);
+		json_put_boolean(json, "unfinished", true);
 	if (next->finish_by_ms)
 		json_put_time(json, "finish_by", next->finish_by_ms);
 	if (next->send == SEND_PLANNED || is_or_was_the_gateways(operation))
-		put_boolean(json, "will_send", next->send == SEND_PLANNED);
+		json_put_boolean(json, "will_send", next->send == SEND_PLANNED);
 }
 
 void retry_member_json(struct json_writer *json, const struct next_action *next)
@@ -81,8 +75,7 @@ void retry_member_json(struct json_writer *json, const struct next_action *next)
 	json_name(json, "retry");
 	json_open_object(json);
 	json_pair(json, "advice", str_from(advice_name(next->advice)));
-	json_name(json, "after");
-	json_integer(json, next->advice_after_s);
+	json_put_integer(json, "after", next->advice_after_s);
 	json_close_object(json);
 }
 
@@ -141,7 +134,7 @@ void operator_members_json(struct json_writer *json, const struct store_operatio
 	}
 	json_close_array(json);
 	if (next->stall && operation->state != STATE_UNKNOWN)
-		put_boolean(json, "needs_operator", true);
+		json_put_boolean(json, "needs_operator", true);
 	if (next->stall)
 		json_pair(json, "stalled_by", stall_text(operation, next));
 }

@@ -26,8 +26,7 @@ static void write_refusals(struct json_writer *json, const struct store_repeats 
 		json_pair(json, "outcome", str_from(outcome_name(refusal->outcome)));
 		json_put_text(json, "problem", refusal->problem);
 		json_put_text(json, "differs_in", refusal->differs_in);
-		json_name(json, "count");
-		json_integer(json, refusal->count);
+		json_put_integer(json, "count", refusal->count);
 		json_put_time(json, "at", refusal->at_ms);
 		json_close_object(json);
 	}
@@ -40,10 +39,8 @@ void repeats_members_json(struct json_writer *json, const struct store_repeats *
 
 	json_name(json, "replays"); /* op explain adds its own "replayed" */
 	json_integer(json, repeats->replayed);
-	json_name(json, "held");
-	json_integer(json, repeats->held);
-	json_name(json, "refused");
-	json_integer(json, repeats->refused);
+	json_put_integer(json, "held", repeats->held);
+	json_put_integer(json, "refused", repeats->refused);
 	if (repeats->refused)
 		write_refusals(json, repeats);
 	json_name(json, "executed_twice");
@@ -53,14 +50,10 @@ void repeats_members_json(struct json_writer *json, const struct store_repeats *
 		json_text(json, id);
 	}
 	json_close_array(json);
-	if (repeats->spans_accounts) {
-		json_name(json, "credential_differs");
-		json_boolean(json, true);
-	}
-	if (repeats->is_idempotent) {
-		json_name(json, "idempotent");
-		json_boolean(json, true);
-	}
+	if (repeats->spans_accounts)
+		json_put_boolean(json, "credential_differs", true);
+	if (repeats->is_idempotent)
+		json_put_boolean(json, "idempotent", true);
 	if (repeats->request_count)
 		write_task_requests(json, repeats);
 	if (!repeats->allowed_ms)
@@ -68,7 +61,6 @@ void repeats_members_json(struct json_writer *json, const struct store_repeats *
 	json_name(json, "repeat_allowed");
 	json_open_object(json);
 	json_put_time(json, "at", repeats->allowed_ms);
-	json_name(json, "used");
-	json_boolean(json, repeats->is_permit_used);
+	json_put_boolean(json, "used", repeats->is_permit_used);
 	json_close_object(json);
 }
