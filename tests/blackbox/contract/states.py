@@ -95,9 +95,10 @@ STATES = {
 }
 
 
-def reach(gate: Gate, upstream: Upstream, number: int, wanted: State) -> tuple[Shop, Response]:
+def reach(gate: Gate, upstream: Upstream, number: int, wanted: State,
+          make_shop: Callable[[Gate, Upstream, int], Shop] = Shop) -> tuple[Shop, Response]:
     """The write has the idempotency key `key-NUMBER`."""
-    shop = Shop(gate, upstream, number)
+    shop = make_shop(gate, upstream, number)
     upstream.always('/job', answer(404, works=False))
     shop.open_search()
     shop.plan(wanted.action, *[wanted.plan] * (wanted.plan is not None))

@@ -2,21 +2,34 @@
 
 tests/browser/test_next_action.py adds the console, and test_will_send.py lets the time pass.
 """
+import json
+import pathlib
+import re
+import types
+from typing import Any
+
 import pytest
 
+from harness.fleet import HOST
 from harness.gate import Gate
+from harness.ports import reserve
 from harness.rules import op, op_json
+from harness.run import Run, Shell
 from harness.upstream import Upstream
 from harness.waiting import eventually
 
+from .finishing import Shop
 from .states import NO_WAIT, STATES, reach, settings
 
 ACTORS = {None: None, 'retry': 'client', 'approve': 'approver', 'decide': 'operator'}
+PROXY = f'127.0.0.1:{reserve()}'
 
 
 @pytest.fixture(scope='module')
 def config_of_file(upstream: Upstream) -> str:
-    return settings(upstream)
+    file = json.loads(settings(upstream)) | {'proxy': {'listen': PROXY}}
+    file['upstreams']['default']['hosts'] = [HOST]
+    return json.dumps(file)
 
 
 @pytest.mark.every_case
@@ -34,7 +47,8 @@ def test_views_agree(gate: Gate, upstream: Upstream, number: int, name: str) -> 
                         headers=[('Counterfoil-Key', shop.key), ('Authorization', 'Bearer old')]).json()
 
     operators = [shop.show(first), entry(gate.operator(f'/api/operations?token={token}').json()),
-                 op_json(gate, 'show', id), entry(op_json(gate, 'list', '--token', token))]
+                 op_json(gate, 'show', id), entry(op_json(gate, 'list', '--token', token)),
+                 entry(op_json(gate, 'explain', id))]
     for view in operators:
         action = view.get('next_action', {})
         assert (action.get('what'), action.get('by'), action.get('if_not_executed')) == (
@@ -45,18 +59,24 @@ def test_views_agree(gate: Gate, upstream: Upstream, number: int, name: str) -> 
     assert shop.is_listed(first) == wanted.needs_operator
     assert gate.operator(f'/api/operations/count?needs_operator=true&token={token}').json()['count'] == (
         wanted.needs_operator)
-    text = ' '.join(op(gate, 'show', id).stdout.split())
-    assert ('gateway will send it' in text) == (wanted.will_send and 'stalled_by' not in operators[0])
-    assert ('the gateway sends it at once' in text) == (wanted.if_not_executed == 'send' and not wanted.will_send)
+    texts = [op(gate, 'show', id).stdout, op(gate, 'explain', id).stdout]
+    if wanted.needs_operator:
+        texts.append(op(gate, 'list', '--needs-operator', '--token', token).stderr)
+    for text in (' '.join(each.split()) for each in texts):
+        assert ('gateway will send it' in text) == (wanted.will_send and 'stalled_by' not in operators[0])
+        assert ('the gateway sends it at once' in text) == (wanted.if_not_executed == 'send' and not wanted.will_send)
+        assert set(re.findall(f'counterfoil (?:op )?([a-z]+) {id}', text)) == set(operators[0].get('remedies', ()))
 
     clients = [entry(status('')), entry(status(f'?token={token}')), status(f'/{id}')]
     assert [(view['retry'], view.get('will_send', False)) for view in clients] == [
         (clients[2]['retry'] | {'advice': wanted.advice}, wanted.will_send)] * 3
     if wanted.state == 'unknown':
         assert {view['needs_operator'] for view in clients} == {wanted.needs_operator}
-    if wanted.state == 'unknown' and wanted.step != 'retry':
+    if wanted.step != 'retry' and wanted.advice != 'same_key':  # so a retry sends nothing
         retry = shop.send(key=token, headers=NO_WAIT)
-        assert (retry.get('Operation-Will-Send') == 'true') == wanted.will_send
+        assert (retry.operation, retry.get('Operation-State')) == (id, wanted.state)
+        if wanted.state == 'unknown':
+            assert (retry.get('Operation-Will-Send') == 'true') == wanted.will_send
     assert len(shop.statuses) == (wanted.plan is not None)
 
     if wanted.if_not_executed and not shop.made:
@@ -66,6 +86,40 @@ def test_views_agree(gate: Gate, upstream: Upstream, number: int, name: str) -> 
             assert (after['next_action']['what'], after['due'], shop.made) == ('retry', None, [])
             shop.send(key=token)
         eventually(lambda: len(shop.made) == 1)
+
+
+class ShopInRun(Shop):
+    """Its command sends the write."""
+
+    run: Run
+
+    def send(self, key: str, headers: list[tuple[str, str]]) -> Any:
+        lines = [f'-H{name}: {value}' for name, value in [('Idempotency-Key', key), *headers]]
+        self.run.curl(*lines, '--json', '{"item": "A", "amount": 49, "currency": "EUR"}', f'https://{HOST}{self.path}')
+        (stored,) = self.gate.operator(f'/api/operations?token={key}').json()['operations']
+        return types.SimpleNamespace(operation=stored['id'])
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('name', STATES)
+def test_runs_report_agrees(gate: Gate, upstream: Upstream, number: int, name: str, tmp_path: pathlib.Path,
+                            request: pytest.FixtureRequest) -> None:
+    def start_run(*arguments: Any) -> Shop:
+        shop = ShopInRun(*arguments)
+        shop.run = shell.open('--gateway', f'http://{PROXY}', env={'COUNTERFOIL_KEY': shop.key})
+        return shop
+
+    wanted = STATES[name]
+    request.addfinalizer((shell := Shell(tmp_path)).stop)
+    shop, first = reach(gate, upstream, number, wanted, start_run)
+    shop.run.process.stdin.write('\n')
+    report = ' '.join(shell.finish(shop.run.process).stderr.split())
+    view = shop.show(first)  # under a run, a 401 reaches the client, which then has to retry
+    assert ('the gateway will send it' in report) == view.get('will_send', False), report
+    if view.get('needs_operator') or view.get('will_send') or wanted.step == 'approve':
+        assert first.operation in report
+    if wanted.state == 'completed':
+        assert first.operation not in report
 
 
 def test_resolving_many_warns_of_the_sends(gate: Gate, upstream: Upstream, number: int) -> None:
