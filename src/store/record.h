@@ -205,8 +205,7 @@ static inline bool record_is_erased(const struct store_operation *record)
 static inline bool record_has_supplied_response(const struct store_operation *record)
 {
 	return record->state == STATE_COMPLETED && record->answer.is_kept &&
-	       record->decided_by.len && !str_equal(record->decided_by, STR("probe")) &&
-	       !str_equal(record->decided_by, STR("job"));
+	       record->decider == DECIDER_OPERATOR;
 }
 
 /* The gateway sees to it at `due_ms`. */
