@@ -1,11 +1,9 @@
 /* The JSON of a cap, and the details of its refusals (see caps.h). */
 #include "gate/caps.h"
 
-#include "gate/problem.h"
+#include "core/command/money.h"
 
 #include <sys/param.h>
-
-#define REMEDY FOR_OPERATOR "To allow it, edit the action's `caps` and reload."
 
 void cap_write_json(struct json_writer *json, const struct store_cap *use)
 {
@@ -58,7 +56,7 @@ const char *cap_exceeded_detail(const struct store_cap *use, struct arena *mem)
 	time_format(use->until_ms, until);
 	return arena_printf(mem,
 			    "The cap of %.*s is %s, and the account has used %s. The period ends "
-			    "at %.10s %.5s UTC. " REMEDY,
+			    "at %.10s %.5s UTC.",
 			    STR_ARG(use->action), cap_describe(&use->cap, cap), used, until,
 			    until + 11)
 		.at;
@@ -70,8 +68,8 @@ const char *cap_fault_detail(const struct action *action, const struct cap_reque
 	static const char *const faults[] = {
 		[CAP_NO_AMOUNT] = "is missing.",
 		[CAP_NEGATIVE] = "is negative.",
-		[CAP_ABOVE_MAX] = "alone is more than that. " REMEDY,
-		[CAP_OTHER_CURRENCY] = "is in a currency that no cap lists. " REMEDY,
+		[CAP_ABOVE_MAX] = "alone is more than that.",
+		[CAP_OTHER_CURRENCY] = "is in a currency that no cap lists.",
 	};
 	const struct cap *cap = request->fault ? &action->caps[request->faulty] : NULL;
 	char text[CAP_TEXT];

@@ -17,6 +17,8 @@ void cap_warn(struct log *log, const struct store_cap *use, struct str business_
 /* Members of an open object: whose cap it is, its period, and its amounts. */
 void cap_write_json(struct json_writer *json, const struct store_cap *use);
 
+#define CAP_REMEDY "To allow it, edit the action's `caps` and reload."
+
 /* Why a write was refused, in `mem`; NULL without memory. */
 const char *cap_exceeded_detail(const struct store_cap *use, struct arena *mem);
 const char *cap_fault_detail(const struct action *action, const struct cap_request *request,

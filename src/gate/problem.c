@@ -489,11 +489,17 @@ static void write_retry(struct json_writer *json, const struct problem_facts *fa
 	json_close_object(json);
 }
 
-bool problem_ends_with_command(const struct problem_facts *facts)
+void problem_add_remedy(struct problem_facts *facts, const char *remedy, struct arena *mem)
 {
-	const char *last_clause = facts->detail ? strrchr(facts->detail, ':') : NULL;
+	struct str cause = str_from(facts->detail), detail = {0};
 
-	return last_clause && str_starts_with(str_from(last_clause), STR(": counterfoil "));
+	if (remedy && remedy[0])
+		detail = arena_printf(mem, "%.*s%s" FOR_OPERATOR "%s", STR_ARG(cause),
+				      cause.len ? " " : "", remedy);
+	if (!detail.at)
+		return;
+	facts->detail = detail.at;
+	facts->remedy_len = strlen(FOR_OPERATOR) + strlen(remedy);
 }
 
 static void write_titled(struct buf *out, const struct problem_facts *facts)

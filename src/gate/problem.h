@@ -114,7 +114,9 @@ struct problem_facts {
 	bool has_business_key; /* it answers such a write */
 	bool has_advice;       /* otherwise the kind's own applies */
 	enum advice advice;
-	const char *detail;		     /* this occurrence's own sentence; NULL: none */
+	const char *detail; /* this occurrence's own sentence; NULL: none */
+	size_t remedy_len;  /* how much of its end is for the operator; see problem_add_remedy() */
+	bool ends_with_command;		     /* so an option such as --data may be appended */
 	const struct operation_id *id;	     /* of the operation it is about; NULL: none */
 	enum operation_state state;	     /* of that operation */
 	const struct command_faults *faults; /* of a command: each field that is wrong; or NULL */
@@ -138,8 +140,11 @@ struct problem_facts {
 	int64_t finish_by_ms; /* the gateway finishes the write until then, without a retry; or 0 */
 };
 
-/* In a detail, this separates the cause from the remedy. */
 #define FOR_OPERATOR "For the operator only: "
+
+/* Starts the detail of PROBLEM_REQUEST_DIFFERS. The argument names the fields. */
+#define DIFFERS_CAUSE                                                                              \
+	"This request was not sent. It differs in %.*s from the write with its business key"
 
 static inline bool problem_is_unknown(enum problem problem)
 {
@@ -150,8 +155,8 @@ int problem_status(const struct problem_facts *facts);
 enum advice problem_advice(const struct problem_facts *facts);
 int problem_retry_after(const struct problem_facts *facts); /* seconds; 0: no Retry-After */
 
-/* Whether the detail ends with an operator's command, to which options can be appended. */
-bool problem_ends_with_command(const struct problem_facts *facts);
+/* Appends what only an operator can do to the detail, in `mem`. NULL or empty: nothing. */
+void problem_add_remedy(struct problem_facts *facts, const char *remedy, struct arena *mem);
 
 /* Appends a description that stands alone, because SDKs often show nothing else. */
 void problem_message(struct buf *out, const struct problem_facts *facts);

@@ -228,13 +228,16 @@ static void decided(struct store_command *command)
 		answer_over_budget(call);
 		return;
 	}
-	if (command->result == STORE_OVER_CAP)
+	if (command->result == STORE_OVER_CAP) {
+		struct str cause = str_from(cap_exceeded_detail(command->view.cap, command->mem));
+
 		cap_warn(call->admin->gate->log, command->view.cap, STR(""));
-	if (command->result == STORE_OVER_CAP || command->result == STORE_CAP_AMOUNT) {
 		api_problem(call, PROBLEM_NOT_SENDABLE,
-			    command->result == STORE_OVER_CAP
-				    ? cap_exceeded_detail(command->view.cap, command->mem)
-				    : CAP_STORED_AMOUNT_DETAIL);
+			    arena_printf(command->mem, "%.*s " CAP_REMEDY, STR_ARG(cause)).at);
+		return;
+	}
+	if (command->result == STORE_CAP_AMOUNT) {
+		api_problem(call, PROBLEM_NOT_SENDABLE, CAP_STORED_AMOUNT_DETAIL);
 		return;
 	}
 	if (command->result == STORE_NO_BUDGET) {

@@ -264,16 +264,17 @@ static void advise_twice(const struct snippet *snippet, const struct repeat *it,
 }
 
 /* Leaves out the description of the earlier operation, whose store no longer exists. */
-static void put_remedy(const struct snippet *snippet, struct str remedy)
+static void put_remedy(const struct snippet *snippet, const struct trace_event *refusal)
 {
-	struct str cause = str_trim(str_cut(remedy, str_index(remedy, STR(FOR_OPERATOR))));
-	size_t start = str_index(cause, STR(" (operation "));
+	struct str cause = str_cut(refusal->detail, refusal->detail.len - refusal->remedy_len);
 
-	buf_printf(snippet->out, "%s: %.*s%s%.*s\n", snippet->route.at, (int)start, remedy.at,
-		   start < cause.len			 ? ".\n"
-		   : cause.len && cause.len < remedy.len ? " "
-							 : "",
-		   STR_ARG(str_after(remedy, STR(FOR_OPERATOR))));
+	buf_printf(snippet->out, "%s: ", snippet->route.at);
+	if (refusal->differing.len)
+		buf_printf(snippet->out, DIFFERS_CAUSE ".\n", STR_ARG(refusal->differing));
+	else
+		buf_append_str(snippet->out, cause);
+	buf_printf(snippet->out, "%.*s\n",
+		   STR_ARG(str_from_index(refusal->detail, cause.len + strlen(FOR_OPERATOR))));
 }
 
 static void advise_stuck(const struct snippet *snippet, const struct trace_event *refusal)
@@ -285,8 +286,8 @@ static void advise_stuck(const struct snippet *snippet, const struct trace_event
 				      "absent. Correct it");
 	else if (problem == PROBLEM_KEY_MISSING)
 		advise_key(snippet, "has neither an idempotency key nor a business key. Add");
-	else if (refusal->remedy.len)
-		put_remedy(snippet, refusal->remedy);
+	else if (refusal->detail.len)
+		put_remedy(snippet, refusal);
 	else if (problem == PROBLEM_BUSINESS_KEY_MISSING)
 		advise_key(snippet, "lacks a field of its business key. Correct it");
 	else

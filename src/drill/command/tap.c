@@ -125,7 +125,8 @@ static void note_withheld(struct trace *trace, const struct request *request, en
 		event->request.operation = request->result.id;
 		if (problem == PROBLEM_REQUEST_DIFFERS)
 			event->differing = trace_copy(trace, request->decided.differing);
-		event->remedy = trace_copy(trace, str_from(request->result.problem.detail));
+		event->detail = trace_copy(trace, str_from(request->result.problem.detail));
+		event->remedy_len = request->result.problem.remedy_len;
 		event->kind = TRACE_WITHHELD;
 	}
 	arena_fini(&mem);

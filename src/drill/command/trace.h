@@ -85,7 +85,8 @@ struct trace_event {
 	bool is_refused;	       /* it was sent, and had no effect */
 	enum problem problem;	       /* why it was withheld; none for a replay */
 	const void *_Atomic waiter;    /* the request, while it is withheld only by a wait */
-	struct str remedy;	       /* the detail of its refusal; or empty */
+	struct str detail;	       /* of its refusal; or empty */
+	size_t remedy_len;	       /* see struct problem_facts */
 	struct str differing; /* the fields and headers that caused that refusal; or empty */
 	/* Of a probe's note. If it found the write, `request` has the recovered response. */
 	enum { PROBE_INCONCLUSIVE, PROBE_TOO_EARLY, PROBE_ABSENT, PROBE_FOUND } finding;

@@ -23,7 +23,7 @@ struct request_input {
 	struct request_sender sender;
 	struct str token;	    /* the validated idempotency key, unless the body carries it */
 	enum problem token_problem; /* why there is none; reported after authorization */
-	const char *token_detail;
+	const char *token_detail, *token_remedy;
 	struct str request_id;	    /* required */
 	struct str task, task_step; /* the workflow's own ids */
 	struct str trace;	    /* W3C trace id */

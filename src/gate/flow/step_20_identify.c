@@ -7,6 +7,13 @@
 #include "gate/caller/caller.h"
 #include "gate/flow/request.h"
 
+static enum step refuse_key(struct request *request, const char *detail, const char *remedy)
+{
+	request_problem(request, request->input.token_problem, detail);
+	problem_add_remedy(&request->result.problem, remedy, request->mem);
+	return STEP_ANSWER;
+}
+
 /* Events that come in have an account of their own: whoever signs them is no caller of the gate. */
 static enum step identify_event(struct request *request)
 {
@@ -47,16 +54,12 @@ enum step step_identify(struct request *request)
 		return STEP_RECOGNISE;
 	if (input->token_problem == PROBLEM_KEY_MISSING && !input->is_tool_call &&
 	    policy_is_declared_write(&request->policy))
-		return request_problem(
-			request, PROBLEM_KEY_MISSING,
-			arena_printf(request->mem,
-				     "%s " FOR_OPERATOR
-				     "If the client cannot, give the action `unique`.",
-				     input->token_detail ? input->token_detail
-							 : "Send an idempotency key.")
-				.at);
+		return refuse_key(request,
+				  input->token_detail ? input->token_detail
+						      : "Send an idempotency key.",
+				  "If the client cannot, give the action `unique`.");
 	if (input->token_problem)
-		return request_problem(request, input->token_problem, input->token_detail);
+		return refuse_key(request, input->token_detail, input->token_remedy);
 	request->token = input->token;
 	return request->token.len ? STEP_RECOGNISE
 				  : request_problem(request, PROBLEM_KEY_MISSING, NULL);

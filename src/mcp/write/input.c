@@ -102,10 +102,9 @@ static void read_client_key(struct mcp_call *call, struct str meta)
 		mcp_write_set_key(call, input->request_id);
 	} else {
 		input->token_problem = PROBLEM_KEY_MISSING;
-		input->token_detail =
-			FOR_OPERATOR "Give the tool an action with `unique: {per: content}`, or "
-				     "with `unique.by` if it has an ID. Otherwise the client must "
-				     "send a key in _meta[\"io.counterfoil/token\"].";
+		input->token_remedy = "Give the tool an action with `unique: {per: content}`, or "
+				      "with `unique.by` if it has an ID. Otherwise the client must "
+				      "send a key in _meta[\"io.counterfoil/token\"].";
 	}
 }
 

@@ -157,14 +157,16 @@ static void write_refusal(struct buf *out, struct mcp_call *call,
 	const struct problem_facts *problem = &result->problem;
 	struct str reason = first_line(reason_of(call, problem->problem));
 	struct str text, remedy, quoted, facts;
+	size_t cause_len;
 	struct buf part;
 
 	buf_init(&part, TEXT_MAX);
 	problem_message(&part, problem);
-	if (problem_ends_with_command(problem))
+	cause_len = part.len - MIN(part.len, problem->remedy_len);
+	if (problem->ends_with_command)
 		mcp_write_data_option(&part, call);
 	text = editor_take(&call->editor, &part);
-	remedy = str_from_index(text, str_index(text, STR(FOR_OPERATOR)));
+	remedy = str_from_index(text, cause_len);
 	text = str_trim(str_cut(text, text.len - remedy.len));
 	buf_init(&part, TEXT_MAX);
 	quoted = write_facts(&part, call, result, id);

@@ -255,13 +255,12 @@ static enum step refuse_missing(struct request *request, const struct declared_w
 {
 	const char *lead = "This request was not sent, because it has no task. If you cannot add "
 			   "one, tell the user.";
-	const char *detail =
+	const char *detail = "The write is unique per task.";
+	const char *remedy =
 		request->input.is_tool_call && !request->input.sender.host.len
-			? "The write is unique per task. " FOR_OPERATOR
-			  "Send the job's ID as a string of up to 255 bytes in "
+			? "Send the job's ID as a string of up to 255 bytes in "
 			  "_meta[\"io.counterfoil/task\"], or start the run with --task."
-			: "The write is unique per task. " FOR_OPERATOR
-			  "Send the header Counterfoil-Task with the job's ID, or start the run "
+			: "Send the header Counterfoil-Task with the job's ID, or start the run "
 			  "with --task.";
 	const char *invalid = write->payload.is_unreadable
 				      ? wording_json_error(write->payload.body, request->mem)
@@ -271,25 +270,24 @@ static enum step refuse_missing(struct request *request, const struct declared_w
 		lead = "This request was not sent, because its body is invalid. Correct the JSON, "
 		       "and send it again.";
 		detail = invalid;
+		remedy = NULL;
 	} else if (write->key.missing.len) {
 		lead = "This request was not sent, because it lacks a field. Send it again with "
 		       "the real value, and do not invent one.";
-		detail =
-			arena_printf(
-				request->mem,
-				"Its business key needs %.*s, which is missing or "
-				"empty. " FOR_OPERATOR "%s",
-				STR_ARG(write->key.missing),
-				write->payload.is_unreadable
-					? "Fields are read only from JSON, forms and the query. "
-					  "For another body, key the write by header:NAME or per "
-					  "task."
-					: "If it was sent, correct `by`: a nested field is written "
-					  "/parent/field, and a header as header:NAME.")
-				.at;
+		detail = arena_printf(request->mem,
+				      "Its business key needs %.*s, which is missing or empty.",
+				      STR_ARG(write->key.missing))
+				 .at;
+		remedy = write->payload.is_unreadable
+				 ? "Fields are read only from JSON, forms and the query. "
+				   "For another body, key the write by header:NAME or per "
+				   "task."
+				 : "If it was sent, correct `by`: a nested field is written "
+				   "/parent/field, and a header as header:NAME.";
 	}
 	request->result.outcome = OUTCOME_REFUSED;
 	request_problem(request, PROBLEM_BUSINESS_KEY_MISSING, detail);
+	problem_add_remedy(&request->result.problem, remedy, request->mem);
 	request->result.problem.lead = lead;
 	return STEP_ANSWER;
 }

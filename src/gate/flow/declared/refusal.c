@@ -14,8 +14,8 @@ enum { DETAIL_MAX = 64 * 1024, NAME_SHOWN_MAX = 120 };
 
 #define FREE_KEY ": counterfoil op repeat %s --free-key"
 
-static void explain_difference(const struct request *request, const struct declared_match *match,
-			       const char *id, struct buf *out);
+static bool advise_on_difference(const struct request *request, const struct declared_match *match,
+				 const char *id, struct buf *out);
 static void list_names(const struct differences *list, const char *prefix, size_t start,
 		       struct buf *out);
 
@@ -26,15 +26,36 @@ static enum step refuse(struct request *request, enum outcome outcome, enum prob
 	return request_problem(request, problem, text_take(detail, request->mem).at);
 }
 
+static void offer_to_free_key(struct request *request, const char *id)
+{
+	struct problem_facts *problem = &request->result.problem;
+
+	problem_add_remedy(problem, arena_printf(request->mem, "To allow it again" FREE_KEY, id).at,
+			   request->mem);
+	problem->ends_with_command = problem->remedy_len > 0;
+}
+
 enum step declared_refuse_difference(struct request *request, const struct declared_match *match)
 {
-	char id[OPERATION_ID_TEXT + 1];
-	struct buf detail;
+	const struct store_operation *write = &request->command.operation;
+	struct problem_facts *problem = &request->result.problem;
+	char id[OPERATION_ID_TEXT + 1], when[25];
+	struct buf text;
 
 	operation_id_write(&request->result.id, id);
-	buf_init(&detail, DETAIL_MAX);
-	explain_difference(request, match, id, &detail);
-	return refuse(request, OUTCOME_CONFLICT, PROBLEM_REQUEST_DIFFERS, &detail);
+	time_format(write->created_ms, when);
+	buf_init(&text, DETAIL_MAX);
+	buf_printf(&text, DIFFERS_CAUSE " (operation %s, %s, %s",
+		   STR_ARG(request->decided.differing), id, operation_state_name(write->state),
+		   when);
+	if (write->reference.len)
+		buf_printf(&text, ", reference %.*s", STR_ARG(write->reference));
+	buf_printf(&text, ").");
+	refuse(request, OUTCOME_CONFLICT, PROBLEM_REQUEST_DIFFERS, &text);
+	buf_init(&text, DETAIL_MAX);
+	problem->ends_with_command = advise_on_difference(request, match, id, &text);
+	problem_add_remedy(problem, str_trim(text_take(&text, request->mem)).at, request->mem);
+	return STEP_ANSWER;
 }
 
 enum step declared_refuse_blocked(struct request *request, const struct declared_hit *hit)
@@ -52,9 +73,11 @@ enum step declared_refuse_blocked(struct request *request, const struct declared
 						 : "resolved with --no-retry");
 	if (request->result.has_operation && hit->record->reason.len)
 		buf_printf(&detail, " (%.*s)", STR_ARG(hit->record->reason));
-	buf_printf(&detail, ". " FOR_OPERATOR "To allow it again" FREE_KEY, id);
-	return refuse(request, is_denied ? OUTCOME_DENIED : OUTCOME_REFUSED,
-		      is_denied ? PROBLEM_APPROVAL_DENIED : PROBLEM_WRITE_BLOCKED, &detail);
+	buf_printf(&detail, ".");
+	refuse(request, is_denied ? OUTCOME_DENIED : OUTCOME_REFUSED,
+	       is_denied ? PROBLEM_APPROVAL_DENIED : PROBLEM_WRITE_BLOCKED, &detail);
+	offer_to_free_key(request, id);
+	return STEP_ANSWER;
 }
 
 enum step declared_refuse_cancelled(struct request *request)
@@ -66,11 +89,11 @@ enum step declared_refuse_cancelled(struct request *request)
 	operation_id_write(&write->id, id);
 	buf_init(&detail, DETAIL_MAX);
 	buf_printf(&detail, "It was cancelled before it was sent (%.*s).", STR_ARG(write->reason));
-	if (write->blocks_retries)
-		buf_printf(&detail, " " FOR_OPERATOR "To allow it again" FREE_KEY, id);
 	refuse(request, OUTCOME_REFUSED,
 	       write->blocks_retries ? PROBLEM_WRITE_BLOCKED : PROBLEM_OPERATION_CANCELLED,
 	       &detail);
+	if (write->blocks_retries)
+		offer_to_free_key(request, id);
 	request->result.problem.status = 403;
 	request->result.problem.has_advice = true;
 	request->result.problem.advice = ADVICE_HUMAN;
@@ -161,10 +184,14 @@ enum step declared_refuse_caller(struct request *request, const struct sender_co
 		   request->declared ? "business" : "idempotency", causes[sender->relation]);
 	if (request->decided.changed.len)
 		buf_printf(&detail, ": %.*s changed", STR_ARG(request->decided.changed));
-	buf_printf(&detail, ". " FOR_OPERATOR);
-	advise_caller(request, sender, &detail);
+	buf_printf(&detail, ".");
 	request->result.has_operation = false;
-	return refuse(request, OUTCOME_REFUSED, PROBLEM_OTHER_CALLER, &detail);
+	refuse(request, OUTCOME_REFUSED, PROBLEM_OTHER_CALLER, &detail);
+	buf_init(&detail, DETAIL_MAX);
+	advise_caller(request, sender, &detail);
+	problem_add_remedy(&request->result.problem, text_take(&detail, request->mem).at,
+			   request->mem);
+	return STEP_ANSWER;
 }
 
 /* Appends to the list that starts at out->at[start]. A NULL prefix leaves out what has no name. */
@@ -229,23 +256,14 @@ static void advise_may_differ(const struct request *request, const struct field_
 			   FIELD_DIGESTS_MAX);
 }
 
-static void explain_difference(const struct request *request, const struct declared_match *match,
-			       const char *id, struct buf *out)
+/* True if the advice ends with a command. */
+static bool advise_on_difference(const struct request *request, const struct declared_match *match,
+				 const char *id, struct buf *out)
 {
 	const struct field_comparison *fields = &match->fields;
 	const struct store_operation *write = &request->command.operation;
 	bool is_second = match->is_second_request && fields->tolerated.count;
-	char when[25];
 
-	time_format(write->created_ms, when);
-	buf_printf(out,
-		   "This request was not sent. It differs in %.*s from the write with its business "
-		   "key (operation %s, %s, %s",
-		   STR_ARG(request->decided.differing), id, operation_state_name(write->state),
-		   when);
-	if (write->reference.len)
-		buf_printf(out, ", reference %.*s", STR_ARG(write->reference));
-	buf_printf(out, "). %.*s", STR_ARG(str_trim(STR(FOR_OPERATOR))));
 	if ((has_name(&fields->changed) || is_second) &&
 	    !request->policy.action->unique.is_per_content)
 		buf_printf(out, " Add the field to `by` if these are two writes%s.",
@@ -294,6 +312,9 @@ static void explain_difference(const struct request *request, const struct decla
 			   " If the first request did nothing, declare its response in "
 			   "`failed_when`, and free its key" FREE_KEY,
 			   id);
+	else
+		return false;
+	return true;
 }
 
 struct str declared_capped_key(const struct request *request)
@@ -314,12 +335,18 @@ enum step declared_refuse_for_cap(struct request *request)
 	request->result.outcome = OUTCOME_REFUSED;
 	if (claim->makes_due)
 		background_poke(request->worker->gate);
-	if (claim->result == STORE_CAP_AMOUNT)
-		return request_problem(request, PROBLEM_CAP_AMOUNT,
-				       cap_fault_detail(request->policy.action, request->rules.caps,
-							request->mem));
+	if (claim->result == STORE_CAP_AMOUNT) {
+		const struct cap_request *caps = request->rules.caps;
+
+		request_problem(request, PROBLEM_CAP_AMOUNT,
+				cap_fault_detail(request->policy.action, caps, request->mem));
+		if (caps->fault == CAP_ABOVE_MAX || caps->fault == CAP_OTHER_CURRENCY)
+			problem_add_remedy(&request->result.problem, CAP_REMEDY, request->mem);
+		return STEP_ANSWER;
+	}
 	request_problem(request, PROBLEM_CAP_EXCEEDED,
 			cap_exceeded_detail(claim->view.cap, request->mem));
+	problem_add_remedy(&request->result.problem, CAP_REMEDY, request->mem);
 	cap_warn(request->worker->gate->log, claim->view.cap, declared_capped_key(request));
 	request->result.problem.view = &claim->view;
 	request->result.problem.after_s = claim->view.cap->after_s;

@@ -439,9 +439,13 @@ static void add_remedy(const struct request *request, struct request_result *res
 	operation_id_write(&result->id, id);
 	cause.len -= str_ends_with(cause, STR("."));
 	problem->detail =
-		arena_printf(request->mem, "%.*s%s" FOR_OPERATOR "%.*s%s %s%s", STR_ARG(cause),
-			     cause.len ? ". " : "", STR_ARG(advice), remedy[0], id, remedy[1])
-			.at;
+		arena_printf(request->mem, "%.*s%s", STR_ARG(cause), cause.len ? "." : "").at;
+	problem_add_remedy(
+		problem,
+		arena_printf(request->mem, "%.*s%s %s%s", STR_ARG(advice), remedy[0], id, remedy[1])
+			.at,
+		request->mem);
+	problem->ends_with_command = problem->remedy_len > 0;
 }
 
 const char *wording_json_error(struct str body, struct arena *mem)
