@@ -497,8 +497,9 @@ struct settings_report {
 	size_t count;
 	size_t left_out;			 /* errors beyond the maximum */
 	const struct settings_warning *warnings; /* borrowed; set it to have them printed too */
-	bool lacks_version; /* the file has settings but no `version`, so none was read */
-	struct arena mem;   /* the strings */
+	bool lacks_version;	      /* the file has settings but no `version`, so none was read */
+	bool has_non_profile_setting; /* a profile sets what only a configuration file may */
+	struct arena mem;	      /* the strings */
 };
 
 void settings_report_init(struct settings_report *report);

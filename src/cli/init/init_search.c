@@ -574,7 +574,7 @@ static bool prove_found(struct attempt *it)
 	is_found = finds_written(it);
 	if ((!is_found || it->has_leftovers) && !it->search->is_command && find_rename(it))
 		is_found = finds_written(it);
-	if (!is_found && strstr(ask->why, "server_assigned"))
+	if (!is_found && ask->may_be_rewritten)
 		return explain(
 			it, arena_printf(&it->mem, "%s --may-differ does that here.", ask->why).at);
 	if (!is_found)

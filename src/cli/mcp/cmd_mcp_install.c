@@ -221,7 +221,7 @@ static void handle_file(void *owner, const char *host, const char *path)
 	struct host_file file;
 	const char *error = host_file_read(path, &file);
 	struct buf text;
-	bool is_saved;
+	bool is_saved, is_unknown = false;
 
 	buf_init(&text, 2 * (size_t)HOST_FILE_MAX);
 	buf_init(&installer->listing, HOST_FILE_MAX);
@@ -234,15 +234,14 @@ static void handle_file(void *owner, const char *host, const char *path)
 		command_message("cannot read %s: %s", path, error);
 	is_saved = !error &&
 		   host_entries_rewrite(&installer->rewrite, path, buf_str(&file.content),
-					&installer->listing, &text) &&
+					&installer->listing, &is_unknown, &text) &&
 		   save(installer, path, &file, buf_str(&text));
 	count_servers(installer, is_saved);
 	if (!is_saved)
 		installer->failures++;
 	else if (!installer->is_quiet && (!installer->offer || installer->listing.len))
 		host_print_listing(host, path, buf_str(&installer->listing));
-	if (installer->are_files_named && installer->rewrite.program &&
-	    str_starts_with(buf_str(&installer->listing), STR(HOST_UNKNOWN_FORMAT)))
+	if (installer->are_files_named && installer->rewrite.program && is_unknown)
 		installer->failures++;
 	buf_fini(&installer->listing);
 	buf_fini(&text);

@@ -66,7 +66,7 @@ static bool may_hide_servers(const char *path, const struct host_place *place,
 }
 
 bool host_entries_rewrite(const struct rewrite *rewrite, const char *path, struct str text,
-			  struct buf *listing, struct buf *out)
+			  struct buf *listing, bool *out_is_unknown, struct buf *out)
 {
 	struct arena mem;
 	struct document document = {.text = text, .format = format_of(path, text), .mem = &mem};
@@ -93,9 +93,12 @@ bool host_entries_rewrite(const struct rewrite *rewrite, const char *path, struc
 		command_message("%s was not changed, because there is not enough memory to edit "
 				"it; free some, or raise the limit (ulimit -v)",
 				path);
-	if (r == REWRITE_NO_LIST && listing && may_hide_servers(path, &host.place, &document))
-		buf_printf(listing, HOST_UNKNOWN_FORMAT "it has no mcpServers, mcp_servers or "
-							"servers;\n  " BY_HAND "\n");
+	if (r == REWRITE_NO_LIST && listing && may_hide_servers(path, &host.place, &document)) {
+		buf_printf(listing, "  unknown format: it has no mcpServers, mcp_servers or "
+				    "servers;\n  " BY_HAND "\n");
+		if (out_is_unknown)
+			*out_is_unknown = true;
+	}
 	host_settings_fini(&host);
 	arena_fini(&mem);
 	return r == 0 || r == REWRITE_NO_LIST;

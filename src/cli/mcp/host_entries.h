@@ -5,8 +5,6 @@
 #include "mcp/install/rewrite.h"
 
 /* Starts the listing of a file whose servers, if it has any, cannot be read. */
-#define HOST_UNKNOWN_FORMAT "  unknown format: "
-
 #define HOST_FILE_TRACKED "git tracks its file; to convert it anyway, name that file"
 
 /* For rewrite.is_file. */
@@ -14,10 +12,11 @@ bool host_is_file(const char *path);
 
 /*
  * Reads `text` as JSON or TOML, and calls rewrite_servers(). False after a message.
- * If the format is unknown, `listing` gets a line that says so. It may be NULL.
+ * If the format is unknown, `listing` gets a line that says so, and *out_is_unknown is set. Both
+ * may be NULL.
  */
 bool host_entries_rewrite(const struct rewrite *rewrite, const char *path, struct str text,
-			  struct buf *listing, struct buf *out);
+			  struct buf *listing, bool *out_is_unknown, struct buf *out);
 
 /* Reports the same entries, without a message or a new text. An invalid file has none. */
 void host_entries_visit(const char *path, struct str text,

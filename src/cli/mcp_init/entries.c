@@ -177,10 +177,10 @@ static bool read_entries(struct reading *reading, const char *path, struct str t
 
 	buf_init(&installed, 2 * (size_t)HOST_FILE_MAX);
 	buf_init(&unused, 2 * (size_t)HOST_FILE_MAX);
-	is_read = host_entries_rewrite(&trial, path, text, NULL, &installed);
+	is_read = host_entries_rewrite(&trial, path, text, NULL, NULL, &installed);
 	trial.report = add_entry;
 	is_read = is_read && host_entries_rewrite(&trial, path, buf_str(&installed),
-						  &reading->listing, &unused);
+						  &reading->listing, NULL, &unused);
 	buf_fini(&installed);
 	buf_fini(&unused);
 	return is_read;

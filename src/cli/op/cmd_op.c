@@ -172,7 +172,7 @@ static void tell_next(struct admin_client *client)
 static void print_list(const struct command_call *call, struct admin_client *client)
 {
 	const struct json_value *operations = json_member(client->json, STR("operations"));
-	bool hides_refusals;
+	bool hides_refusals = false;
 	const char *const *given = call->options;
 	bool is_about_trouble = given[LIST_NEEDS_OPERATOR] || given[LIST_HELD] ||
 				given[LIST_REFUSED] ||
@@ -185,10 +185,11 @@ static void print_list(const struct command_call *call, struct admin_client *cli
 	else if (!line_columns(stdout))
 		op_view_list(operations, &client->mem, &out);
 	else
-		op_screen_list(operations, is_about_trouble ? OP_SCREEN_HELD : OP_SCREEN_STATE,
-			       line_columns(stdout), &client->mem, &out);
-	hides_refusals = line_columns(stdout) && op_any_has(operations, "refusals") &&
-			 !str_contains(buf_str(&out), STR("  REFUSED"));
+		hides_refusals =
+			!op_screen_list(operations,
+					is_about_trouble ? OP_SCREEN_HELD : OP_SCREEN_STATE,
+					line_columns(stdout), &client->mem, &out) &&
+			op_any_has(operations, "refusals");
 	admin_print_buf(&out);
 	if (hides_refusals)
 		command_message("some retries were refused; --refused shows why");

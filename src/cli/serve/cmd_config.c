@@ -67,15 +67,6 @@ static int load(const char *file, struct settings **out_settings, struct setting
 	return r;
 }
 
-static bool has_error(const struct settings_report *report, const char *words)
-{
-	for (size_t i = 0; i < report->count; i++) {
-		if (strstr(report->errors[i].what, words))
-			return true;
-	}
-	return false;
-}
-
 static bool describes_an_api(const struct settings *settings)
 {
 	return settings->action_count || settings->upstreams[0].downstream_key.len;
@@ -98,8 +89,8 @@ static bool reload_as_profile(const char *file, bool is_certain, struct settings
 	snprintf(path, sizeof(path), "%s%s", strpbrk(file, "./") ? "" : "./", file);
 	settings_report_init(&other);
 	r = settings_load(NULL, &overrides, &loaded, &other);
-	if (r < 0 || (!is_certain && (r == 0 ? !describes_an_api(loaded)
-					     : has_error(&other, "a profile cannot")))) {
+	if (r < 0 ||
+	    (!is_certain && (r == 0 ? !describes_an_api(loaded) : other.has_non_profile_setting))) {
 		settings_free(loaded);
 		settings_report_fini(&other);
 		return false;

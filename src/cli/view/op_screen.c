@@ -100,7 +100,7 @@ static void add_row(const struct json_value *operation, struct str key, struct a
 	table_add(table, texts);
 }
 
-void op_screen_list(const struct json_value *operations, enum op_screen_column last_needed,
+bool op_screen_list(const struct json_value *operations, enum op_screen_column last_needed,
 		    size_t width, struct arena *mem, struct buf *out)
 {
 	static const struct table_column columns[TABLE_COLUMNS_MAX] = {
@@ -122,14 +122,16 @@ void op_screen_list(const struct json_value *operations, enum op_screen_column l
 		{"ACCOUNT", 24},
 	};
 	struct table table;
+	unsigned shown;
 
 	if (!table_begin(&table, columns, TABLE_COLUMNS_MAX, op_count(operations), mem))
-		return;
+		return false;
 	for (size_t i = 0; i < op_count(operations); i++)
 		add_row(operations->array.items[i],
 			short_key(operations->array.items[i], operations, mem), mem, &table);
-	table_fit(&table, last_needed, width);
+	shown = table_fit(&table, last_needed, width);
 	table_write(&table, out);
+	return shown >> OP_SCREEN_REFUSED & 1;
 }
 
 /* The JSON values are fixed: its "held" is a first request that waited, and "blocked" any retry. */

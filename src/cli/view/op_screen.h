@@ -5,9 +5,15 @@
 #include "cli/view/op_view.h"
 
 /* The last column that a list must show. Later ones appear if they fit. */
-enum op_screen_column { OP_SCREEN_STATE = 4, OP_SCREEN_HELD = 7, OP_SCREEN_REFERENCE = 8 };
+enum op_screen_column {
+	OP_SCREEN_STATE = 4,
+	OP_SCREEN_REFUSED = 5,
+	OP_SCREEN_HELD = 7,
+	OP_SCREEN_REFERENCE = 8
+};
 
-void op_screen_list(const struct json_value *operations, enum op_screen_column last_needed,
+/* Returns whether the column of refusals is shown. */
+bool op_screen_list(const struct json_value *operations, enum op_screen_column last_needed,
 		    size_t width, struct arena *mem, struct buf *out);
 
 /* At most `rows` rows, if that is 3 or more. Repeated events share a row. */

@@ -87,10 +87,11 @@ static bool narrow(const struct table *table, size_t last_needed, size_t width, 
 	return used > width + GAP && widest && --*widest;
 }
 
-void table_fit(struct table *table, size_t last_needed, size_t width)
+unsigned table_fit(struct table *table, size_t last_needed, size_t width)
 {
 	size_t widths[TABLE_COLUMNS_MAX] = {0}, count = table->column_count, used = 0, kept = 0;
 	bool has_text[TABLE_COLUMNS_MAX] = {true};
+	unsigned shown = 0;
 
 	require(width > 0 && count > 0);
 	table->is_fitted = true;
@@ -109,10 +110,12 @@ void table_fit(struct table *table, size_t last_needed, size_t width)
 				(room >= CUT_MIN && table->columns[i].width_min) || !i ? room : 0;
 		used += widths[i] ? widths[i] + GAP : 0;
 		table->column_count -= !widths[i];
+		shown |= widths[i] ? 1u << i : 0;
 	}
 	for (size_t i = 0; i < table->row_count * count; i++)
 		if (widths[i % count])
 			table->cells[kept++] = clean(table, table->cells[i], widths[i % count]);
+	return shown;
 }
 
 void table_write(const struct table *table, struct buf *out)

@@ -38,9 +38,10 @@ void table_add(struct table *table, const struct str *texts);
 
 /*
  * Drops empty columns, narrows others until the columns up to `last_needed` fit, and
- * cuts or drops what is beyond `width`. No row may be added afterwards.
+ * cuts or drops what is beyond `width`. No row may be added afterwards. Bit N of the result is
+ * set if column N remains.
  */
-void table_fit(struct table *table, size_t last_needed, size_t width);
+unsigned table_fit(struct table *table, size_t last_needed, size_t width);
 
 /* Append all of it. Refusals of the buffer show in out->is_spoiled. */
 void table_write(const struct table *table, struct buf *out);

@@ -122,10 +122,11 @@ static bool is_valid(struct reading *reading, const struct action_draft *draft)
 				   "probe.%s cannot be combined with probe.command", others[i]);
 	}
 	if (draft->key->is_inherited || probe->is_inherited ||
-	    node_key(probe->value, STR("command"))->is_inherited)
+	    node_key(probe->value, STR("command"))->is_inherited) {
+		reading->report->has_non_profile_setting = true;
 		report_add(reading->report, place, "declare it in your own file",
 			   "a profile cannot set probe.command");
-	else if (!words->count || !words->texts[0].len)
+	} else if (!words->count || !words->texts[0].len)
 		report_add(reading->report, place, "write it as in command: [./find-payment]",
 			   "probe.command names no program");
 	return reading_errors(reading) == errors;

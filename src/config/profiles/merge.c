@@ -143,10 +143,12 @@ static void check_default_only(const struct merge *merge, const struct node *ups
 			report_add(merge->report, key->place,
 				   "describe the API as upstreams: {default: {url: ...}}",
 				   "a profile has one upstream, a mapping named default");
-		else if (node_at(key->value, "profile"))
+		else if (node_at(key->value, "profile")) {
+			merge->report->has_non_profile_setting = true;
 			report_add(merge->report, node_at(key->value, "profile")->place,
 				   "start from a copy: counterfoil config profiles NAME",
 				   "a profile cannot name another profile");
+		}
 	}
 }
 
@@ -156,12 +158,14 @@ static void check_section(const struct merge *merge, const struct node *key)
 	char shown[QUOTE_SIZE];
 
 	if (!is_upstreams && !str_equal(key->text, STR("actions"))) {
-		if (!is_setting(key->text.at) || !is_upstream_setting(key->text))
+		if (!is_setting(key->text.at) || !is_upstream_setting(key->text)) {
+			merge->report->has_non_profile_setting = true;
 			report_add(
 				merge->report, key->place,
 				"a profile contains upstreams.default, actions, reads and graphql; "
 				"put other settings in the configuration file",
 				"a profile cannot set `%s`", quote(shown, key->text));
+		}
 	} else if (key->value->kind != NODE_MAP) {
 		report_add(merge->report, key->value->place, "indent its settings below it",
 			   "%s is not a mapping", key->text.at);

@@ -54,6 +54,7 @@ struct str inquiry_show(struct str field, struct arena *mem)
 static enum sight blurred(struct judging *judging, const char *why)
 {
 	judging->result.why = why;
+	judging->result.may_be_rewritten = false;
 	return SIGHT_BLURRED;
 }
 
@@ -246,8 +247,11 @@ static enum sight rejected(struct judging *judging, struct evidence evidence)
 {
 	switch (evidence.kind) {
 	case EVIDENCE_CONTRADICTS:
-		return blurred_at(judging, "The result contradicts the request in", evidence.field,
-				  contradiction_advice(judging, evidence.field));
+		blurred_at(judging, "The result contradicts the request in", evidence.field,
+			   contradiction_advice(judging, evidence.field));
+		judging->result.may_be_rewritten =
+			!is_in_business_key(judging->input->action, evidence.field);
+		return SIGHT_BLURRED;
 	case EVIDENCE_OLDER:
 		return blurred_at(judging,
 				  "The result is older than the first attempt, according to",
@@ -530,8 +534,10 @@ struct inquiry_result inquiry_judge(const struct rule_inquiry *inquiry,
 		return (struct inquiry_result){.verdict = INQUIRY_ABSENT,
 					       .why = "The resource does not exist."};
 	if (result->verdict == INQUIRY_DOUBT)
-		return (struct inquiry_result){
-			.verdict = INQUIRY_DOUBT, .why = result->why, .field = result->field};
+		return (struct inquiry_result){.verdict = INQUIRY_DOUBT,
+					       .why = result->why,
+					       .field = result->field,
+					       .may_be_rewritten = result->may_be_rewritten};
 	if (json_canonical_str(result->found, mem, &result->body) != 0)
 		return (struct inquiry_result){.verdict = INQUIRY_DOUBT,
 					       .why = "The result is too large to store."};

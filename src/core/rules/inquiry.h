@@ -58,8 +58,10 @@ struct inquiry_input {
 /* Everything in it is constant or lives in the `mem` of inquiry_judge(). */
 struct inquiry_result {
 	enum inquiry_verdict verdict;
-	const char *why;  /* a sentence for the operation's history, always set */
-	struct str field; /* that made it inconclusive: a JSON pointer or a name; or empty */
+	const char *why;       /* a sentence for the operation's history, always set */
+	struct str field;      /* that made it inconclusive: a JSON pointer or a name; or empty */
+	bool may_be_rewritten; /* a hit contradicts the request in `field`, which is not in its key
+				*/
 
 	/* with INQUIRY_FOUND */
 	const struct json_value *found; /* after found.rename and found.wrap */

@@ -184,6 +184,7 @@ const struct json_value *search_runner_ask(struct search_runner *runner,
 	runner->gate.control.loop.now_ms = env_monotonic_ms(&env_machine);
 	ask_start(runner->generation, ask);
 	loop_run(&runner->gate.control.loop);
+	ask->why = ask_with_error_line(ask, ask->why);
 	(void)forward_decode(buf_str(&ask->call.answer.fields), buf_str(&ask->body), ASK_ANSWER_MAX,
 			     ask->mem, &body);
 	return response_json(STR("application/json"), arena_str(ask->mem, body), ask->mem, NULL);

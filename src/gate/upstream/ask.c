@@ -343,6 +343,7 @@ static enum inquiry_verdict judge(struct ask *ask, struct inquiry_input input,
 		result = inquiry_judge(ask->inquiry, &input, scratch);
 	ask->why = result.why;
 	ask->field = result.field;
+	ask->may_be_rewritten = result.may_be_rewritten;
 	if (result.verdict == INQUIRY_ABSENT && ask->operation &&
 	    record_is_unconfirmed(ask->operation))
 		return doubt(ask, "nothing was found, but the write may still take effect, because "

@@ -56,6 +56,7 @@ struct ask {
 	int status;		     /* of the response; 0: there was none */
 	int retry_after_s;	     /* of the response, if positive */
 	struct freshness freshness;  /* of the response; its header is in `mem` */
+	bool may_be_rewritten;	     /* see struct inquiry_result */
 	bool is_own;		     /* what was found has a value that only this operation has */
 	bool has_other_amount; /* a lookup found it, but it is no result for this request: see `why`
 				*/

@@ -15,7 +15,7 @@
 
 enum { NAME_DIGEST_BYTES = 4 };
 
-#define RUNS_COUNTERFOIL "it already runs counterfoil"
+static const char runs_counterfoil_already[] = "it already runs counterfoil";
 
 #define WORKSPACE "${workspaceFolder"
 
@@ -355,7 +355,7 @@ static const char *obstacle(const struct editing *editing, const struct server *
 	if (!type && (document_member(table, STR("url")) || document_member(table, STR("httpUrl"))))
 		return "not a stdio server";
 	if (runs_counterfoil(editing, server))
-		return RUNS_COUNTERFOIL;
+		return runs_counterfoil_already;
 	if (document_member(document_member(table, STR("dev")), STR("debug")))
 		return "the host debugs it, which needs its own command; remove dev.debug";
 	if (sandbox && str_equal(sandbox->text, STR("true")))
@@ -521,7 +521,7 @@ static void visit_server(struct editing *editing, struct rewrite_entry entry)
 	entry.has_hosts = (server.is_installed || entry.change == REWRITE_WRAPPED) &&
 			  entry.status != REWRITE_NO_FILE && gets_hosts(rewrite, &server);
 	if (!server.is_installed && entry.status != REWRITE_NO_FILE && entry.reason &&
-	    strcmp(entry.reason, RUNS_COUNTERFOIL) != 0)
+	    entry.reason != runs_counterfoil_already)
 		entry.status = url ? REWRITE_REMOTE : REWRITE_UNPROTECTED;
 	if (rewrite->host && host_settings_only_adjust(rewrite->host, &entry)) {
 		entry.status = REWRITE_NO_SERVER;
