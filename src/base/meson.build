@@ -26,4 +26,5 @@ sources += files(
   'str.c',
   'terminal.c',
   'text_file.c',
+  'url.c',
   get_option('arena_malloc') ? 'arena_malloc.c' : 'arena.c')

@@ -8,6 +8,7 @@
 #include "net/client_channel_internal.h"
 
 #include "base/err.h"
+#include "base/url.h"
 #include "net/files.h"
 
 #include <errno.h>
@@ -322,15 +323,6 @@ const char *channel_error(const struct channel *channel)
 
 /* Dialers. */
 
-static char *join(const char *prefix, const char *host, const char *port)
-{
-	char *text;
-
-	return asprintf(&text, "%s%s%s%s", prefix, host, port ? ":" : "", port ? port : "") < 0
-		       ? NULL
-		       : text;
-}
-
 /* Without the brackets of an IPv6 address, or the dot that ends an absolute name. */
 static char *bare_host(const char *host)
 {
@@ -343,24 +335,23 @@ static char *bare_host(const char *host)
 
 static int read_url(struct dialer *dialer, const char *text)
 {
-	CURLU *url = curl_url();
-	char *host = NULL, *port = NULL;
-	bool is_valid = url && curl_url_set(url, CURLUPART_URL, text, 0) == CURLUE_OK &&
-			curl_url_get(url, CURLUPART_HOST, &host, 0) == CURLUE_OK &&
-			curl_url_get(url, CURLUPART_PORT, &port, CURLU_DEFAULT_PORT) == CURLUE_OK;
+	struct arena mem;
+	struct url url;
+	bool is_valid;
 
-	dialer->is_tls = str_starts_with_nocase(str_from(text), STR("https:"));
+	arena_init(&mem, INT32_MAX);
+	is_valid = url_read(str_from(text), 0, &mem, &url);
 	if (is_valid) {
-		bool is_default_port = strcmp(port, dialer->is_tls ? "443" : "80") == 0;
+		const char *plain =
+			arena_printf(&mem, "http://%s:%u", url.host.at, (unsigned)url.port).at;
 
-		dialer->host = bare_host(host);
-		dialer->port = (uint16_t)strtoul(port, NULL, 10);
-		dialer->authority = join("", host, is_default_port ? NULL : port);
-		dialer->settings.url = join("http://", host, port);
+		dialer->is_tls = url.is_https;
+		dialer->host = bare_host(url.host.at);
+		dialer->port = url.port;
+		dialer->authority = strdup(url.authority.at);
+		dialer->settings.url = plain ? strdup(plain) : NULL;
 	}
-	curl_free(host);
-	curl_free(port);
-	curl_url_cleanup(url);
+	arena_fini(&mem);
 	if (!is_valid)
 		return fail(FAIL_IO);
 	return dialer->host && dialer->authority && dialer->settings.url ? 0 : fail(FAIL_MEMORY);

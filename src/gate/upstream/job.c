@@ -6,36 +6,20 @@
  */
 #include "gate/upstream/job.h"
 
+#include "base/url.h"
 #include "core/rules/downstream_key.h"
 #include "core/rules/recovery_record.h"
 #include "core/rules/template.h"
 #include "gate/upstream/ask.h"
 #include "gate/upstream/forward.h"
 
-#include <curl/curl.h>
-
-static struct str url_part(CURLU *url, CURLUPart which, struct arena *mem)
-{
-	struct str part = STR("");
-	char *text = NULL;
-
-	if (curl_url_get(url, which, &text, CURLU_NO_DEFAULT_PORT) == CURLUE_OK)
-		part = arena_str(mem, str_from(text));
-	curl_free(text);
-	return part;
-}
-
 /* The target of an absolute URL, relative to the upstream's base path. */
-static struct str target_of(const struct settings_url *upstream, struct str headers, CURLU *url,
-			    struct arena *mem)
+static struct str target_of(const struct settings_url *upstream, struct str headers,
+			    const struct url *url, struct arena *mem)
 {
 	struct str base = upstream->base_path;
-	struct str host = url_part(url, CURLUPART_HOST, mem),
-		   port = url_part(url, CURLUPART_PORT, mem);
-	struct str path = url_part(url, CURLUPART_PATH, mem),
-		   query = url_part(url, CURLUPART_QUERY, mem);
-	struct str authority =
-		arena_printf(mem, "%.*s%s%.*s", STR_ARG(host), port.len ? ":" : "", STR_ARG(port));
+	struct str authority = url->authority, path = url->path,
+		   query = url->query.len ? url->query : STR("");
 	bool is_gateway =
 		str_equal_nocase(authority, http_line_value(headers, STR("X-Forwarded-Host"))) ||
 		str_equal_nocase(authority, http_line_value(headers, STR("Host")));
@@ -44,7 +28,7 @@ static struct str target_of(const struct settings_url *upstream, struct str head
 	struct fingerprint_error error;
 	struct str normal;
 
-	if (!authority.len || path_normalise(path, mem, &normal, &error) != 0)
+	if (path_normalise(path, mem, &normal, &error) != 0)
 		return STR("");
 	if (!is_gateway && !(is_below_base && str_equal_nocase(authority, upstream->authority)))
 		return STR("");
@@ -79,17 +63,11 @@ struct str job_location(struct str headers)
 static struct str resolve_at(const struct settings_url *upstream, struct str headers,
 			     struct str from, struct str reference, struct arena *mem)
 {
-	struct str location = arena_str(mem, reference);
 	struct str base = arena_printf(mem, "%.*s%.*s", STR_ARG(upstream->text), STR_ARG(from));
-	struct str target = STR("");
-	CURLU *url = curl_url();
+	struct url url;
 
-	if (url && location.len && base.len &&
-	    curl_url_set(url, CURLUPART_URL, base.at, 0) == CURLUE_OK &&
-	    curl_url_set(url, CURLUPART_URL, location.at, 0) == CURLUE_OK)
-		target = target_of(upstream, headers, url, mem);
-	curl_url_cleanup(url);
-	return target;
+	return url_resolve(base, reference, mem, &url) ? target_of(upstream, headers, &url, mem)
+						       : STR("");
 }
 
 struct str job_resolve(const struct policy *policy, struct str headers, struct str from,

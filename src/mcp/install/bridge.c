@@ -1,19 +1,26 @@
 /* Recognises mcp-remote, and the URLs that it may get as an argument (see rewrite.h). */
+#include "base/url.h"
 #include "core/name_words.h"
 #include "mcp/install/document.h"
 #include "mcp/install/rewrite.h"
 #include "mcp/process/remote_header.h"
 
-bool rewrite_url_is_plain(struct str url)
+bool rewrite_url_is_plain(struct str text)
 {
-	struct str rest = str_after(url, STR("://")), segment;
-	bool is_plain =
-		(str_starts_with(url, STR("https://")) || str_starts_with(url, STR("http://"))) &&
-		rest.len && str_split(&rest, '/', &segment);
+	struct arena mem;
+	struct str segment;
+	struct url url;
+	bool is_plain;
 
-	while (is_plain && str_split(&rest, '/', &segment))
+	arena_init(&mem, INT32_MAX);
+	is_plain =
+		(str_starts_with(text, STR("https://")) || str_starts_with(text, STR("http://"))) &&
+		str_span(text, REMOTE_HEADER_BYTES ".:/[]") == text.len &&
+		url_read(text, URL_KEEPS_DOTS, &mem, &url);
+	while (is_plain && str_split(&url.path, '/', &segment))
 		is_plain = !segment.len || name_is_among(segment, "mcp sse api v1 v2 v3 v4");
-	return is_plain && str_span(url, REMOTE_HEADER_BYTES ".:/[]") == url.len;
+	arena_fini(&mem);
+	return is_plain;
 }
 
 bool rewrite_runs_bridge(const struct rewrite_entry *entry)

@@ -1,6 +1,7 @@
 /* Tells whether a process has a start-up hook or the proxy variables (see program.h). */
 #include "proxy/process/program.h"
 
+#include "base/url.h"
 #include "proxy/process/procfs.h"
 
 #define AUTHORITY_CHARACTERS                                                                       \
@@ -75,6 +76,23 @@ struct str program_script(struct str arguments)
 	return STR("");
 }
 
+static bool read_host(bool is_https, struct str authority, struct host *out)
+{
+	struct arena mem;
+	struct url url;
+	bool is_valid;
+
+	arena_init(&mem, INT32_MAX);
+	is_valid = url_read(arena_printf(&mem, "%s://%.*s", is_https ? "https" : "http",
+					 STR_ARG(authority)),
+			    0, &mem, &url) &&
+		   url.port && host_read(url.host, out);
+	if (is_valid)
+		out->port = url.port;
+	arena_fini(&mem);
+	return is_valid;
+}
+
 bool program_next_url(struct str *text, struct host *out)
 {
 	while (text->len) {
@@ -86,13 +104,9 @@ bool program_next_url(struct str *text, struct host *out)
 		if (str_starts_with(authority, STR("counterfoil:")) ||
 		    str_ends_with_nocase(scheme, is_https ? STR("proxy=https") : STR("proxy=http")))
 			continue;
-		if (str_contains(authority, STR("@")))
-			authority = str_after(authority, STR("@"));
-		if ((is_https || str_ends_with(scheme, STR("http"))) && host_read(authority, out)) {
-			if (!out->port)
-				out->port = is_https ? 443 : 80;
+		if ((is_https || str_ends_with(scheme, STR("http"))) &&
+		    read_host(is_https, authority, out))
 			return true;
-		}
 	}
 	return false;
 }

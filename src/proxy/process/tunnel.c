@@ -2,47 +2,42 @@
 #include "proxy/process/tunnel.h"
 
 #include "base/curl_setup.h"
+#include "base/url.h"
 #include "proxy/protocol.h"
 
 #include <sodium.h>
 
 enum { CONNECT_MS = 60000, URL_SIZE = HOST_TEXT_SIZE + 16 };
 
-static void write_credentials(CURLU *url, struct buf *out)
+static void write_credentials(const struct url *url, struct buf *out)
 {
-	char *user = NULL, *password = NULL, pair[EGRESS_PROXY_SIZE];
+	char pair[EGRESS_PROXY_SIZE];
 	char encoded[sodium_base64_ENCODED_LEN(EGRESS_PROXY_SIZE, sodium_base64_VARIANT_ORIGINAL)];
 
-	curl_url_get(url, CURLUPART_USER, &user, CURLU_URLDECODE);
-	curl_url_get(url, CURLUPART_PASSWORD, &password, CURLU_URLDECODE);
-	snprintf(pair, sizeof(pair), "%s:%s", user ? user : "", password ? password : "");
+	snprintf(pair, sizeof(pair), "%s:%s", url->user.at ? url->user.at : "",
+		 url->password.at ? url->password.at : "");
 	sodium_bin2base64(encoded, sizeof(encoded), (const unsigned char *)pair, strlen(pair),
 			  sodium_base64_VARIANT_ORIGINAL);
-	if (user)
+	if (url->user.at)
 		buf_printf(out, "Proxy-Authorization: Basic %s\r\n", encoded);
 	buf_append_byte(out, '\0');
-	curl_free(user);
-	curl_free(password);
 }
 
 /* Proxies often refuse CONNECT to port 80, so a plain request goes to them as it came. */
 static bool address_proxy(struct tunnel *tunnel, const char *proxy, char out_url[URL_SIZE])
 {
-	bool is_tls = str_starts_with_nocase(str_from(proxy), STR("https://"));
-	char *host = NULL, *port = NULL;
-	CURLU *url = curl_url();
-	bool is_valid = url &&
-			curl_url_set(url, CURLUPART_URL, proxy, CURLU_GUESS_SCHEME) == CURLUE_OK &&
-			curl_url_get(url, CURLUPART_HOST, &host, 0) == CURLUE_OK &&
-			curl_url_get(url, CURLUPART_PORT, &port, CURLU_DEFAULT_PORT) == CURLUE_OK;
+	struct arena mem;
+	struct url url;
+	bool is_valid;
 
+	arena_init(&mem, INT32_MAX);
+	is_valid = url_read(str_from(proxy), URL_GUESSES_SCHEME, &mem, &url);
 	if (is_valid) {
-		snprintf(out_url, URL_SIZE, "%s://%s:%s", is_tls ? "https" : "http", host, port);
-		write_credentials(url, &tunnel->proxy_lines);
+		snprintf(out_url, URL_SIZE, "%s://%s:%u", url.is_https ? "https" : "http",
+			 url.host.at, (unsigned)url.port);
+		write_credentials(&url, &tunnel->proxy_lines);
 	}
-	curl_free(host);
-	curl_free(port);
-	curl_url_cleanup(url);
+	arena_fini(&mem);
 	return is_valid && !tunnel->proxy_lines.is_spoiled;
 }
 
