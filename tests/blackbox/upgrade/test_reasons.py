@@ -174,7 +174,8 @@ def test_notes_are_shown_as_before(old: Shop, through: str, tmp_path: pathlib.Pa
     before = views(old, ids)
     if through == 'backup':
         old.gate.stop()
-        subprocess.run([release_0_10_0, 'backup', tmp_path / 'old.bak', '--data', old.gate.data], check=True, timeout=60)
+        subprocess.run([release_0_10_0, 'backup', tmp_path / 'old.bak', '--data', old.gate.data], check=True,
+                       timeout=60)
         shutil.rmtree(old.gate.data)
         assert command('restore', tmp_path / 'old.bak', '--data', old.gate.data).returncode == 0
     upgrade(old)
