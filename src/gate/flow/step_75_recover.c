@@ -6,6 +6,7 @@
  */
 #include "gate/background/background.h"
 #include "gate/flow/request.h"
+#include "gate/next/next_action.h"
 
 enum { STORE_SPARE_MS = 1000 };
 
@@ -25,8 +26,7 @@ static bool is_worth_probing(const struct request *request)
 static bool may_be_sent_later(const struct request *request)
 {
 	return request->command.operation.has_finish || request->is_dispatched ||
-	       policy_has_downstream_key(&request->policy) ||
-	       request->policy.action->rejects_repeat == REJECTS_SAME_MARKER;
+	       next_resends_unasked(&request->policy);
 }
 
 bool step_recover_is_due(const struct request *request)

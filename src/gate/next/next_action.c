@@ -96,12 +96,17 @@ static struct next_action action_of(enum next_step step, enum next_cause cause, 
 	return (struct next_action){.step = step, .cause = cause, .at_ms = at_ms};
 }
 
+int64_t next_hold_end_ms(const struct policy *policy, const struct store_operation *write)
+{
+	if (write->state != STATE_UNKNOWN || !write->has_hold || write->is_followed ||
+	    !policy->action || !policy->action->unique.has_hold)
+		return 0;
+	return time_add(write->updated_ms, policy->action->unique.hold_ms);
+}
+
 static bool is_sent_after_hold(const struct next_facts *facts)
 {
-	const struct store_operation *write = facts->operation;
-
-	return write->state == STATE_UNKNOWN && write->has_hold && !write->is_followed &&
-	       facts->policy.action && facts->policy.action->unique.has_hold;
+	return next_hold_end_ms(&facts->policy, facts->operation) != 0;
 }
 
 /* The gateway never resends these by itself, so a client that only polls would wait for ever. */
@@ -132,7 +137,7 @@ static struct next_action step_of_unknown(const struct next_facts *facts)
 	}
 	if (is_sent_after_hold(facts))
 		return action_of(NEXT_CLIENT_RETRY, CAUSE_NONE,
-				 time_add(write->updated_ms, action->unique.hold_ms));
+				 next_hold_end_ms(&facts->policy, write));
 	if (is_sent_by_retry(facts))
 		return action_of(NEXT_CLIENT_RETRY, CAUSE_NONE, 0);
 	return action_of(exemption_of(facts) ? NEXT_NOTHING : NEXT_OPERATOR, CAUSE_NONE, 0);
@@ -344,6 +349,12 @@ static enum next_send will_send(const struct next_facts *facts)
 		       : write->state == STATE_UNKNOWN && record_is_scheduled(write))
 		return sends_if_missing(next_attempt(facts));
 	return SEND_NEVER;
+}
+
+bool next_resends_unasked(const struct policy *policy)
+{
+	return policy_has_downstream_key(policy) ||
+	       (policy->action && policy->action->rejects_repeat == REJECTS_SAME_MARKER);
 }
 
 static int64_t earliest_send_ms(const struct next_facts *facts)

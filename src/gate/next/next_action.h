@@ -178,6 +178,12 @@ bool next_may_resend(const struct next_facts *facts);
 /* Would it reject a resend as a repeat, after which the probe can fetch the result? */
 bool next_may_resend_after_probe(const struct next_facts *facts);
 
+/* Whether either kind of resend can happen at all without a client's retry. */
+bool next_resends_unasked(const struct policy *policy);
+
+/* From when `hold` lets the retry of an unknown write be sent; or 0. */
+int64_t next_hold_end_ms(const struct policy *policy, const struct store_operation *write);
+
 /* From when an empty search proves the write absent. */
 int64_t next_settled_ms(const struct next_facts *facts);
 

@@ -126,11 +126,24 @@ static const char *lead_by_state(const struct request *request, enum operation_s
 	}
 }
 
+/* A settlement does not return the whole write, so its sender fills in what it has just stored. */
+static int64_t hold_end_ms(const struct request *request)
+{
+	struct store_operation write = request->command.operation;
+
+	write.state = request->result.state;
+	if (request->role == AS_SENDER) {
+		write.has_hold = true;
+		write.updated_ms = env_wall_ms(request->loop->env);
+	}
+	return request->declared && !request->must_settle
+		       ? next_hold_end_ms(&request->policy, &write)
+		       : 0;
+}
+
 bool wording_has_hold(const struct request *request)
 {
-	return request->declared && request->policy.action->unique.has_hold &&
-	       request->result.state == STATE_UNKNOWN && !request->must_settle &&
-	       (request->role == AS_SENDER || request->command.operation.has_hold);
+	return hold_end_ms(request) != 0;
 }
 
 /*
@@ -198,16 +211,13 @@ static const char *lead_of_hold(const struct request *request, const struct prob
 /* Sets the lead and Retry-After of a write whose retry is sent after `hold`; or returns false. */
 static bool explain_hold(const struct request *request, struct problem_facts *problem)
 {
-	int64_t now_ms = env_wall_ms(request->loop->env), hold_ms, end_ms;
+	int64_t end_ms = hold_end_ms(request), hold_ms;
 	const char *from = "";
 	char when[25];
 
-	if (!problem_is_unknown(problem->problem) || !wording_has_hold(request))
+	if (!problem_is_unknown(problem->problem) || !end_ms)
 		return false;
 	hold_ms = request->policy.action->unique.hold_ms;
-	end_ms = time_add(request->role == AS_SENDER ? now_ms
-						     : request->command.operation.updated_ms,
-			  hold_ms);
 	problem->after_s = MAX(request->role == AS_SENDER ? problem->after_s : 0,
 			       seconds_until(request, end_ms));
 	time_format(end_ms, when);
