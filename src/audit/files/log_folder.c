@@ -83,3 +83,19 @@ void log_folder_close(struct log_folder *folder)
 	if (folder)
 		folder->fd = -1;
 }
+
+int log_folder_read_tile(void *folder, const struct tile *tile, struct buf *out)
+{
+	const struct log_reader *reader = &((struct log_folder *)folder)->reader;
+	struct tile whole = *tile;
+	char path[TILE_PATH_MAX];
+	int r;
+
+	whole.width = TILE_WIDTH;
+	tile_path(&whole, path);
+	r = reader->read(folder, path, out);
+	if (r != LOG_ABSENT || tile->width == TILE_WIDTH)
+		return r;
+	tile_path(tile, path);
+	return reader->read(folder, path, out);
+}

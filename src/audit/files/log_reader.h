@@ -7,6 +7,7 @@
 #ifndef AUDIT_LOG_READER_H
 #define AUDIT_LOG_READER_H
 
+#include "audit/format/tiles.h"
 #include "base/buf.h"
 #include "base/str.h"
 
@@ -37,5 +38,8 @@ struct log_folder {
 /* Open it. 0; LOG_ABSENT where there is none; FAIL_IO. The struct must stay where it is. */
 int log_folder_open(struct log_folder *folder, const char *path);
 void log_folder_close(struct log_folder *folder);
+
+/* For tile_nodes_init(). Reads the full tile instead, once it has replaced the partial one. */
+int log_folder_read_tile(void *folder, const struct tile *tile, struct buf *out);
 
 #endif

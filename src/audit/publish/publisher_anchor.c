@@ -29,7 +29,7 @@ static int compare_roots(struct publisher *publisher, const struct checkpoint *a
 	struct hash root;
 	int r;
 
-	tile_nodes_init(&tiles, publisher->published, publisher_read_tile, publisher);
+	tile_nodes_init(&tiles, publisher->published, log_folder_read_tile, &publisher->folder);
 	nodes = (struct tree_nodes){tile_nodes_read, &tiles};
 	r = tree_root_at(&nodes, anchor->size, &root);
 	tile_nodes_fini(&tiles);
@@ -121,7 +121,7 @@ int publisher_prove(struct publisher *publisher, uint64_t old_size, uint64_t siz
 		return LOG_ABSENT;
 	if (old_size == 0 || old_size == size)
 		return 0;
-	tile_nodes_init(&tiles, publisher->published, publisher_read_tile, publisher);
+	tile_nodes_init(&tiles, publisher->published, log_folder_read_tile, &publisher->folder);
 	nodes = (struct tree_nodes){tile_nodes_read, &tiles};
 	r = tree_prove_consistency(&nodes, old_size, size, out_proof);
 	tile_nodes_fini(&tiles);

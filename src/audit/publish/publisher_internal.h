@@ -12,10 +12,6 @@
 #include "audit/format/checkpoint.h"
 #include "audit/publish/publisher.h"
 
-/* The whole tile, else the part of this width. `state` is the publisher; else as log_reader.read.
- */
-int publisher_read_tile(void *state, const struct tile *tile, struct buf *out);
-
 /* NULL, or what is wrong with a checkpoint that should be this log's. */
 const char *publisher_read_ours(const struct publisher *publisher, const struct buf *bytes,
 				struct checkpoint *out_checkpoint);

@@ -21,22 +21,6 @@ static int explain(char *why, size_t why_size, int r, const char *path, const ch
 	return r;
 }
 
-int publisher_read_tile(void *state, const struct tile *tile, struct buf *out)
-{
-	struct publisher *publisher = state;
-	struct tile whole = *tile;
-	char path[TILE_PATH_MAX];
-	int r;
-
-	whole.width = TILE_WIDTH;
-	tile_path(&whole, path);
-	r = publisher->folder.reader.read(&publisher->folder, path, out);
-	if (r != LOG_ABSENT || tile->width == TILE_WIDTH)
-		return r;
-	tile_path(tile, path);
-	return publisher->folder.reader.read(&publisher->folder, path, out);
-}
-
 static int load_frontier(struct publisher *publisher, struct tile_nodes *nodes)
 {
 	struct tip *tip = &publisher->tip;
@@ -68,7 +52,7 @@ static int load_level(struct publisher *publisher, unsigned level, uint64_t size
 	if (!tile.width)
 		return 0;
 	buf_clear(&publisher->file);
-	r = publisher_read_tile(publisher, &tile, &publisher->file);
+	r = log_folder_read_tile(&publisher->folder, &tile, &publisher->file);
 	if (r == 0 && publisher->file.len < tile.width * (size_t)HASH_SIZE)
 		r = TILES_SHORT;
 	if (r == 0)
@@ -91,7 +75,7 @@ static int load_bundle(struct publisher *publisher, uint64_t size)
 	if (!tile.width)
 		return 0;
 	buf_clear(&publisher->file);
-	r = publisher_read_tile(publisher, &tile, &publisher->file);
+	r = log_folder_read_tile(&publisher->folder, &tile, &publisher->file);
 	rest = buf_str(&publisher->file);
 	for (unsigned i = 0; r == 0 && i < tile.width; i++) {
 		if (!bundle_next(&rest, &entry))
@@ -112,7 +96,7 @@ static int load_tree(struct publisher *publisher, const struct checkpoint *check
 	struct hash root;
 	int r;
 
-	tile_nodes_init(&nodes, checkpoint->size, publisher_read_tile, publisher);
+	tile_nodes_init(&nodes, checkpoint->size, log_folder_read_tile, &publisher->folder);
 	r = load_frontier(publisher, &nodes);
 	tile_nodes_fini(&nodes);
 	if (r != 0)
@@ -208,7 +192,7 @@ int publisher_find(struct publisher *publisher, uint64_t to,
 		tile.index = from / TILE_WIDTH;
 		end = (tile.index + 1) * TILE_WIDTH;
 		buf_clear(&bundle);
-		r = publisher_read_tile(publisher, &tile, &bundle);
+		r = log_folder_read_tile(&publisher->folder, &tile, &bundle);
 		if (r == 0)
 			r = find_in(buf_str(&bundle), from, end < to ? end : to, take, state);
 	}

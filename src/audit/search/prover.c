@@ -23,22 +23,6 @@ void prover_close(struct prover *prover)
 	buf_fini(&prover->checkpoint);
 }
 
-static int read_tile(void *state, const struct tile *tile, struct buf *out)
-{
-	struct prover *prover = state;
-	struct tile whole = *tile;
-	char path[TILE_PATH_MAX];
-	int r;
-
-	whole.width = TILE_WIDTH;
-	tile_path(&whole, path);
-	r = prover->folder.reader.read(&prover->folder, path, out);
-	if (r != LOG_ABSENT || tile->width == TILE_WIDTH)
-		return r;
-	tile_path(tile, path);
-	return prover->folder.reader.read(&prover->folder, path, out);
-}
-
 int prover_refresh(struct prover *prover)
 {
 	struct note note;
@@ -63,7 +47,7 @@ int prover_path(struct prover *prover, bool is_consistency, uint64_t number,
 		r = prover_refresh(prover);
 		if (r != 0)
 			break;
-		tile_nodes_init(&tiles, prover->newest.size, read_tile, prover);
+		tile_nodes_init(&tiles, prover->newest.size, log_folder_read_tile, &prover->folder);
 		r = is_consistency
 			    ? tree_prove_consistency(&nodes, number, prover->newest.size, out_proof)
 			    : tree_prove_inclusion(&nodes, number, prover->newest.size, out_proof);
