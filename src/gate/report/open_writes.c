@@ -224,7 +224,7 @@ static void describe_earlier(const struct store_operation *write, struct report_
 
 	if (record_is_done(write))
 		note = "It has now been made";
-	else if (operation_is_terminal(write->state) || record_is_unsent(write))
+	else if (operation_is_terminal(write->state) || record_awaits_retry(write))
 		note = "It was not made";
 	report_set_note(item, str_from(note));
 	item->detail = 0;
@@ -233,7 +233,7 @@ static void describe_earlier(const struct store_operation *write, struct report_
 /* For a write that is no longer unknown. REPORT_NONE: it needs no line. */
 static enum report_kind kind_after(const struct store_operation *write, enum report_kind listed)
 {
-	bool has_ended = operation_is_terminal(write->state) || record_is_unsent(write);
+	bool has_ended = operation_is_terminal(write->state) || record_awaits_retry(write);
 
 	if (listed == REPORT_UNAPPROVED || listed == REPORT_DECIDED)
 		return REPORT_DECIDED;

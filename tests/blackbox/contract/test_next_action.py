@@ -114,9 +114,8 @@ def test_runs_report_agrees(gate: Gate, upstream: Upstream, number: int, name: s
     shop, first = reach(gate, upstream, number, wanted, start_run)
     shop.run.process.stdin.write('\n')
     report = ' '.join(shell.finish(shop.run.process).stderr.split())
-    view = shop.show(first)  # under a run, a 401 reaches the client, which then has to retry
-    assert ('the gateway will send it' in report) == view.get('will_send', False), report
-    if view.get('needs_operator') or view.get('will_send') or wanted.step == 'approve':
+    assert ('the gateway will send it' in report) == wanted.will_send, report
+    if wanted.needs_operator or wanted.will_send or wanted.step == 'approve':
         assert first.operation in report
     if wanted.state == 'completed':
         assert first.operation not in report
