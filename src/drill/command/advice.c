@@ -329,6 +329,11 @@ void advice_write(const struct trace *trace, const struct written_route *route,
 		advise_twice(&snippet, &repeat,
 			     probe && probe->finding == PROBE_ABSENT &&
 				     trace->fault != FAULT_ERROR_BEFORE);
+	else if (request->has_hold && problem == PROBLEM_POSSIBLE_REPEAT &&
+		 (trace->fault == FAULT_ERROR_BEFORE || trace->fault == FAULT_ERROR_AFTER))
+		buf_printf(out,
+			   "%s is refused once after its error, so the command must call again.\n",
+			   route->name.at);
 	else if (request->is_per_content && problem == PROBLEM_POSSIBLE_REPEAT)
 		advise_content(&snippet, &repeat);
 	else if (problem && !is_false_hit && !(probe && probe->finding >= PROBE_ABSENT))
