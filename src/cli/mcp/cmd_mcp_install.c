@@ -193,6 +193,10 @@ static bool save(struct installer *installer, const char *path, const struct hos
 				"where wrapped servers cannot start without %s; turn off its "
 				"synchronisation, or undo the change with mcp uninstall",
 				path, installer->rewrite.program);
+	if (installer->rewrite.program && !installer->is_quiet && host_file_is_tracked(file->path))
+		command_message("warning: git tracks %s, which gets paths of this machine; do not "
+				"commit that change",
+				path);
 	if (!installer->is_preview && installer->rewrite.program &&
 	    stable_program_update(installer->rewrite.program, false) == STABLE_FAILED)
 		return false;
