@@ -5,16 +5,36 @@
 #include "base/shell_word.h"
 #include "base/terminal.h"
 #include "cli/command.h"
+#include "cli/mcp_init/profile_offer.h"
+#include "core/name_words.h"
 #include "mcp/protocol/message.h"
 
 #include <sys/param.h>
 
 enum { NUMBER_WIDTH = 6, TITLE_WIDTH = 34, TITLE_WIDTH_MAX = 52, DESCRIPTION_WIDTH = 38 };
+enum { SUGGESTED_SHOWN_MAX = 24 };
 
 struct offer {
 	struct found_tool **tools;
 	size_t count;
+	size_t suggested; /* these come first */
 };
+
+/* A guess that the user confirms. The first verb decides, as in issue__create or get_post. */
+static bool looks_like_creation(const struct found_tool *tool)
+{
+	const struct words name = words_of_operation(tool->name);
+
+	for (size_t i = 0; i < name.count; i++) {
+		if (name_is_among(name.at[i],
+				  "get list search find read fetch edit update set delete remove"))
+			return false;
+		if (name_is_among(name.at[i], "create add new insert append post send reply submit "
+					      "publish fork invite"))
+			return true;
+	}
+	return false;
+}
 
 static void print_tool(const struct found_tool *tool, size_t number, size_t title_width,
 		       struct editor *editor)
@@ -37,6 +57,30 @@ static void print_tool(const struct found_tool *tool, size_t number, size_t titl
 	buf_fini(&line);
 }
 
+static void add_tools(struct offer *offer, const struct found *found, bool are_suggested)
+{
+	for (const struct found_server *server = found->servers; offer->tools && server;
+	     server = server->next) {
+		for (struct found_tool *tool = server->tools; tool; tool = tool->next) {
+			if (tool->is_offered && looks_like_creation(tool) == are_suggested)
+				offer->tools[offer->count++] = tool;
+		}
+	}
+}
+
+/* A long list scrolls its first rows away, so this repeats their names. */
+static void print_suggestion(const struct offer *offer, struct arena *mem)
+{
+	struct str names = STR("");
+
+	for (size_t i = 0; i < offer->suggested; i++)
+		names = arena_printf(mem, "%.*s%s\n", STR_ARG(names), offer->tools[i]->title.at);
+	if (offer->suggested)
+		line_print(stdout, "",
+			   arena_printf(mem, "Suggested, as they look like creations: %s.",
+					found_names(names, SUGGESTED_SHOWN_MAX, mem)));
+}
+
 /* Its count is 0 after a message. */
 static struct offer print_offer(struct found *found)
 {
@@ -52,19 +96,16 @@ static struct offer print_offer(struct found *found)
 		}
 	}
 	offer.tools = arena_alloc(&found->editor.mem, (all + 1) * sizeof(struct found_tool *));
-	for (const struct found_server *server = found->servers; offer.tools && server;
-	     server = server->next) {
-		for (struct found_tool *tool = server->tools; tool; tool = tool->next) {
-			if (!tool->is_offered)
-				continue;
-			if (!offer.count)
-				puts("\nThese tools may write, and are not marked safe to repeat:");
-			offer.tools[offer.count++] = tool;
-			print_tool(tool, offer.count, width, &found->editor);
-		}
-	}
+	add_tools(&offer, found, true);
+	offer.suggested = offer.count;
+	add_tools(&offer, found, false);
+	if (offer.count)
+		puts("\nThese tools may write, and are not marked safe to repeat:");
+	for (size_t i = 0; i < offer.count; i++)
+		print_tool(offer.tools[i], i + 1, width, &found->editor);
+	print_suggestion(&offer, &found->editor.mem);
 	fflush(stdout);
-	if (!offer.count)
+	if (!offer.count && !profile_offers_have_choice(found))
 		command_message("found no tool whose retry could repeat a write");
 	return offer;
 }
@@ -73,6 +114,8 @@ static struct offer print_offer(struct found *found)
 static bool read_numbers(struct str answer, size_t count, bool *out_chosen)
 {
 	memset(out_chosen, 0, count * sizeof(*out_chosen));
+	if (name_is_among(answer, "0 none"))
+		return true;
 	while ((answer = str_from_index(answer, str_span(answer, ", \t"))).len) {
 		struct str word = str_cut(answer, strcspn(answer.at, ", \t"));
 		struct str start = str_cut(word, str_find(word, '-'));
@@ -92,16 +135,21 @@ static bool read_numbers(struct str answer, size_t count, bool *out_chosen)
 	return true;
 }
 
-/* Whether each of `count` items was chosen. NULL at the end of the input. */
-static const bool *ask_numbers(const char *question, size_t count, struct arena *mem)
+/* Whether each of `count` items was chosen. Enter takes the first `suggested`. NULL at the end of
+ * the input. */
+static const bool *ask_numbers(const char *question, size_t count, size_t suggested,
+			       struct arena *mem)
 {
 	bool *chosen = arena_alloc(mem, count * sizeof(*chosen));
 	char line[INIT_LINE_SIZE];
 
 	fflush(stdout);
 	while (chosen && init_ask(question, line)) {
-		if (read_numbers(str_from(line), count, chosen))
-			return chosen;
+		if (!read_numbers(str_trim(str_from(line)), count, chosen))
+			continue;
+		for (size_t i = 0; i < suggested && !str_trim(str_from(line)).len; i++)
+			chosen[i] = true;
+		return chosen;
 	}
 	return NULL;
 }
@@ -116,7 +164,7 @@ bool remote_choices_ask(struct found *found)
 			printf("%4zu  %s\n", ++count, server->name.at);
 	}
 	chosen = ask_numbers("Which of them do you want to protect? (numbers; Enter for none)",
-			     count, &found->editor.mem);
+			     count, 0, &found->editor.mem);
 	for (struct found_server *server = found->servers; chosen && server;
 	     server = server->next) {
 		if (found_count_launches(server, true) && *chosen++)
@@ -127,16 +175,23 @@ bool remote_choices_ask(struct found *found)
 
 bool tool_choices_ask(struct found *found)
 {
-	static const char *const questions[] = {
-		"Which must not run twice? (numbers, as in 1 3 5-8; Enter for none)",
+	char first[INIT_LINE_SIZE] =
+		"Which must not run twice? (numbers, as in 1 3 5-8; Enter for none)";
+	const char *const questions[] = {
+		first,
 		"Which must also wait for your approval? (numbers; Enter for none)",
 	};
 	static struct tool_rule rules[2];
 	const struct offer offer = print_offer(found);
-	bool has_choice = false;
+	bool has_choice = profile_offers_have_choice(found);
 
+	if (offer.suggested)
+		snprintf(first, sizeof(first),
+			 "Which must not run twice? (as in 1 3 5-8; 0 for none; Enter for %s%zu)",
+			 offer.suggested > 1 ? "1-" : "", offer.suggested);
 	for (size_t i = 0; offer.count && i < 2; i++) {
-		const bool *chosen = ask_numbers(questions[i], offer.count, &found->editor.mem);
+		const bool *chosen = ask_numbers(questions[i], offer.count, i ? 0 : offer.suggested,
+						 &found->editor.mem);
 
 		if (!chosen || tool_rule_read(STR("*/*"), i == 1, &found->editor.mem, &rules[i]))
 			return false;
@@ -154,22 +209,24 @@ bool tool_choices_ask(struct found *found)
 void tool_choices_print_command(struct found *found, struct str command)
 {
 	const struct offer offer = print_offer(found);
+	size_t count = offer.suggested ? offer.suggested : offer.count;
 
 	if (!offer.count)
 		return;
-	puts("\nRemove the tools that read or overwrite, change --protect to --approve where "
-	     "you\nwant to decide, and run:");
+	printf("\n%s, change --protect to --approve where you\nwant to decide, and run:\n",
+	       offer.suggested ? "Add any other tool that creates"
+			       : "Remove the tools that read or overwrite");
 	printf("  ");
 	terminal_print(stdout, command);
-	for (size_t i = 0; i < offer.count && i < COMMAND_VALUES_MAX; i++) {
+	for (size_t i = 0; i < count && i < COMMAND_VALUES_MAX; i++) {
 		const char *glob = tool_glob(offer.tools[i], &found->editor.mem).at;
 
 		printf(" \\\n    --protect %s", SHELL_WORD(glob ? glob : ""));
 	}
 	putchar('\n');
 	fflush(stdout);
-	if (offer.count > COMMAND_VALUES_MAX)
+	if (count > COMMAND_VALUES_MAX)
 		command_message("a command takes %d rules, so that one leaves out the last %zu "
 				"tools; cover them with patterns such as 'github/create_*'",
-				COMMAND_VALUES_MAX, offer.count - COMMAND_VALUES_MAX);
+				COMMAND_VALUES_MAX, count - COMMAND_VALUES_MAX);
 }

@@ -2,6 +2,7 @@
 #include "base/shell_word.h"
 #include "cli/init/init_output.h"
 #include "cli/local_gateway.h"
+#include "cli/mcp_init/profile_offer.h"
 #include "cli/mcp_init/rules.h"
 #include "cli/mcp_init/tool_file.h"
 #include "config/settings/values.h"
@@ -11,12 +12,16 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { OPTION_PROTECT, OPTION_APPROVE, OPTION_HOLD, OPTION_YES, OPTION_OUTPUT };
+enum { OPTION_PROTECT, OPTION_APPROVE, OPTION_PROFILE, OPTION_HOLD, OPTION_YES, OPTION_OUTPUT };
 enum { RULE_SHOWN_MAX = 200, FOUND_MEMORY = 1024 * 1024 * 1024 };
 
 static const struct command_option options[] = {
 	{"--protect", "RULE", "make a retry of these tools' calls safe", .is_list = true},
 	{"--approve", "RULE", "the same, and each call waits for a person's approval",
+	 .is_list = true},
+	{"--profile", "PROFILE",
+	 "recover a local server's lost responses with a built-in\nprofile, which adds a hidden "
+	 "marker to its writes",
 	 .is_list = true},
 	{"--hold", "DURATION",
 	 "how long a tool's error holds an identical call, for\n"
@@ -25,6 +30,13 @@ static const struct command_option options[] = {
 	 "do not ask before starting the servers, and offer\nneither remote ones nor the "
 	 "installation"},
 	{"--output", "FILE", "the file to write (default: counterfoil.yaml)", .alias = "--config"},
+};
+
+/* The options that can be repeated. */
+struct wishes {
+	struct tool_rule rules[COMMAND_VALUES_MAX];
+	struct profile_option profiles[COMMAND_VALUES_MAX];
+	size_t rule_count, profile_count;
 };
 
 static unsigned count_launches(const struct found *found, bool is_unpicked)
@@ -39,16 +51,17 @@ static unsigned count_launches(const struct found *found, bool is_unpicked)
 /* With --yes, the only questions are those about tools, which a script may answer blindly. */
 static bool guides(const struct command_call *call)
 {
-	return !call->value_count && isatty(STDIN_FILENO) && !call->options[OPTION_YES];
+	return !command_value(call, "--protect") && !command_value(call, "--approve") &&
+	       isatty(STDIN_FILENO) && !call->options[OPTION_YES];
 }
 
 /* False at the end of the input. */
-static bool pick_remote(const struct command_call *call, const struct tool_rule *rules,
+static bool pick_remote(const struct command_call *call, const struct wishes *wishes,
 			struct found *found)
 {
 	unsigned remote = count_launches(found, true);
 
-	tool_rules_pick(rules, call->value_count, found);
+	tool_rules_pick(wishes->rules, wishes->rule_count, found);
 	if (!remote)
 		return true;
 	if (!found->is_brief)
@@ -63,10 +76,10 @@ static bool pick_remote(const struct command_call *call, const struct tool_rule 
 }
 
 /* False after a message. */
-static bool list_tools(const struct command_call *call, const struct tool_rule *rules,
+static bool list_tools(const struct command_call *call, const struct wishes *wishes,
 		       struct found *found)
 {
-	if ((found->has_failed && call->operand_count) || !pick_remote(call, rules, found))
+	if ((found->has_failed && call->operand_count) || !pick_remote(call, wishes, found))
 		return false;
 	fflush(stdout);
 	if (!count_launches(found, false)) {
@@ -75,6 +88,8 @@ static bool list_tools(const struct command_call *call, const struct tool_rule *
 						    "host; name the file");
 		return false;
 	}
+	if (!profile_offers_find(wishes->profiles, wishes->profile_count, found))
+		return false;
 	if (!call->options[OPTION_YES] &&
 	    !host_confirm("To list their tools, start", count_launches(found, false), "server")) {
 		command_message("no server was started; answer y, or pass --yes");
@@ -82,51 +97,67 @@ static bool list_tools(const struct command_call *call, const struct tool_rule *
 	}
 	found_list_tools(found);
 	found_print_notes(found);
-	return true;
+	return profile_offers_decide(found, guides(call) ? OFFER_ASK
+					    : call->value_count || isatty(STDIN_FILENO)
+						    ? OFFER_MENTION
+						    : OFFER_EXPLAIN);
 }
 
 /* False after a message, or after a command to paste. */
-static bool choose_tools(const struct command_call *call, const struct tool_rule *rules,
+static bool choose_tools(const struct command_call *call, const struct wishes *wishes,
 			 const char *hold, struct found *found)
 {
 	const char *output = call->options[OPTION_OUTPUT];
 	struct arena *mem = &found->editor.mem;
 
-	if (call->value_count)
-		return tool_rules_apply(rules, call->value_count, found);
+	if (wishes->rule_count || (wishes->profile_count && !guides(call)))
+		return tool_rules_apply(wishes->rules, wishes->rule_count, found);
 	if (isatty(STDIN_FILENO))
 		return tool_choices_ask(found);
 	tool_choices_print_command(
 		found,
 		tool_file_command(
 			call,
-			arena_printf(mem, "counterfoil mcp init --hold %s%s%s%s", SHELL_WORD(hold),
-				     call->options[OPTION_YES] ? " --yes" : "",
-				     output ? " --output " : "", output ? SHELL_WORD(output) : ""),
+			arena_printf(mem, "counterfoil mcp init --hold %s%s%s%s%s",
+				     SHELL_WORD(hold), call->options[OPTION_YES] ? " --yes" : "",
+				     output ? " --output " : "", output ? SHELL_WORD(output) : "",
+				     profile_offers_as_options(found)),
 			mem));
 	return false;
 }
 
-static int declare(const struct command_call *call, const char *file, struct found *found)
+/* Returns an exit status. */
+static int read_wishes(const struct command_call *call, struct arena *mem, struct wishes *out)
 {
-	struct arena *mem = &found->editor.mem;
-	struct tool_rule *rules = arena_alloc(mem, COMMAND_VALUES_MAX * sizeof(*rules));
-	const char *hold = call->options[OPTION_HOLD];
-	bool only_adds;
-
-	if (hold && !value_duration(str_from(hold), &(int64_t){0}))
-		return command_misused(call->command, "--hold takes a duration such as 0s or 1m");
-	if (!hold && !call->value_count)
-		hold = TOOL_RULE_NO_HOLD;
-	for (size_t i = 0; rules && i < call->value_count; i++) {
+	for (size_t i = 0; i < call->value_count; i++) {
 		struct str given = str_from(call->values[i].value);
 		size_t option = call->values[i].option;
-		const char *wrong = tool_rule_read(given, option == OPTION_APPROVE, mem, &rules[i]);
+		const char *wrong =
+			option == OPTION_PROFILE
+				? profile_option_read(given, mem,
+						      &out->profiles[out->profile_count++])
+				: tool_rule_read(given, option == OPTION_APPROVE, mem,
+						 &out->rules[out->rule_count++]);
 
 		if (wrong)
 			return command_misused(call->command, "%s `%.*s`: %s", options[option].name,
 					       STR_ARG(str_cut(given, RULE_SHOWN_MAX)), wrong);
 	}
+	return EXIT_DONE;
+}
+
+static int declare(const struct command_call *call, const char *file, struct found *found)
+{
+	static struct wishes wishes; /* too large for the stack */
+	const char *hold = call->options[OPTION_HOLD];
+	bool only_adds;
+
+	if (hold && !value_duration(str_from(hold), &(int64_t){0}))
+		return command_misused(call->command, "--hold takes a duration such as 0s or 1m");
+	if (read_wishes(call, &found->editor.mem, &wishes) != EXIT_DONE)
+		return EXIT_USAGE;
+	if (!hold && !wishes.rule_count)
+		hold = TOOL_RULE_NO_HOLD;
 	found->are_files_named = call->operand_count > 0;
 	found->is_brief = call->options[OPTION_YES] && call->value_count && isatty(STDOUT_FILENO);
 	for (size_t i = 0; i < call->operand_count; i++)
@@ -137,7 +168,7 @@ static int declare(const struct command_call *call, const char *file, struct fou
 	only_adds = host_is_file(file) && found->has_file_in_use;
 	if (!only_adds && init_output_check(call->command, file) != EXIT_DONE)
 		return EXIT_USAGE;
-	if (!rules || !list_tools(call, rules, found) || !choose_tools(call, rules, hold, found) ||
+	if (!list_tools(call, &wishes, found) || !choose_tools(call, &wishes, hold, found) ||
 	    !tool_rules_keep_approvals(found)) {
 		command_message("no file was written");
 		return EXIT_NOT_SO;
@@ -166,8 +197,8 @@ const struct command command_mcp_init = {
 	.summary = "writes a file that protects the tools of a host's servers",
 	.usage = "[--protect RULE]... [--approve RULE]... [OPTIONS] [FILE…]",
 	.text = "Files are found as by mcp install. It shows their servers, asks before it starts\n"
-		"them, and lists their tools. It calls none. Without a rule, it asks which tools\n"
-		"to protect, uses a hold of 0s, and offers to install the file. Without a\n"
+		"them, and lists their tools. It calls none. Without a rule, it suggests profiles\n"
+		"and tools, uses a hold of 0s, and offers to install the file. Without a\n"
 		"terminal it then prints a command to paste instead. In a script:\n\n"
 		"  counterfoil mcp init --yes --hold 0s --protect 'github/create_*' \\\n"
 		"    --approve github/merge_pull_request\n"
@@ -176,6 +207,8 @@ const struct command command_mcp_init = {
 		"text. Each tool that it matches now is declared per content. One with an\n"
 		"approval keeps a hold of 1m. If a tool's arguments have an ID, use\n"
 		"'SERVER/TOOL by FIELD,... [for DURATION]'. Other tools are only recorded.\n\n"
+		"A PROFILE is [SERVER/]NAME[=HOST]. Without SERVER, it applies to the local\n"
+		"entries whose name or command contains NAME. Without HOST, the entry gives it.\n\n"
 		"A remote server is reached only if you pick it, or a rule names it in full. That\n"
 		"runs the package " MCP_REMOTE_PACKAGE " and needs Node.js " MCP_REMOTE_NODE
 		". A sign-in needs\n"

@@ -4,6 +4,7 @@
 #include "base/shell_word.h"
 #include "base/terminal.h"
 #include "cli/command.h"
+#include "cli/serve/mcp_config.h"
 #include "config/mcp.h"
 #include "core/rules/mask.h"
 #include "mcp/install/document.h"
@@ -20,6 +21,17 @@ struct reading {
 	const char *real_path;
 	struct buf listing;
 };
+
+static bool has_profile(const struct rewrite_entry *entry, bool has_config)
+{
+	struct settings *settings = has_config ? mcp_config_peek(entry->config.at, NULL) : NULL;
+	const struct settings_mcp_server *server =
+		settings ? settings_mcp_server(settings, entry->server) : NULL;
+	bool is_set = server && server->profile.len;
+
+	settings_free(settings);
+	return is_set || rewrite_option(entry, "--profile").len;
+}
 
 /* NULL without memory. */
 static struct found_server *add_server(struct reading *reading, const struct rewrite_entry *entry)
@@ -38,6 +50,8 @@ static struct found_server *add_server(struct reading *reading, const struct rew
 		(*link)->file = reading->file;
 	if (*link && !(*link)->config.len && has_config)
 		(*link)->config = editor_copy(&found->editor, entry->config);
+	if (*link)
+		(*link)->has_profile |= has_profile(entry, has_config);
 	if (!reading->file->config.len && has_config)
 		reading->file->config = editor_copy(&found->editor, entry->config);
 	found->has_file_in_use |= has_config;
@@ -107,6 +121,11 @@ static const char *read_launch(struct reading *reading, const struct rewrite_ent
 	if (!why && access(record.at, X_OK) != 0)
 		why = "its directory is missing or cannot be entered";
 	out->record = editor_take(editor, &record);
+	for (const struct document_node *item =
+		     document_first(document_member(entry->table, STR("env")));
+	     item; item = item->next)
+		out->variables = arena_printf(&editor->mem, "%.*s=%.*s=", STR_ARG(out->variables),
+					      STR_ARG(item->name));
 	out->runs_bridge = rewrite_runs_bridge(entry);
 	out->is_unpicked = is_remote(entry);
 	out->command = out->is_unpicked ? arena_printf(&editor->mem, "remote, at %.*s",

@@ -30,6 +30,7 @@
 
 /* npx may first have to download mcp-remote. */
 enum { BRIDGE_SECONDS = 120, SIGN_IN_SECONDS = 300, BRIDGE_LOG_MAX = 64 * 1024 };
+enum { JOB_FAILED = REACH_COUNT }; /* otherwise a job exits with its enum reach */
 enum { JOBS_MAX = 8, LIST_SECONDS = 30, STOP_SECONDS = 10 };
 enum { LOG_TAIL = 4096, LOG_LINES = 16, LOG_WIDTH = 200, SECRET_MIN = 8, HEADER_SECRET_MIN = 3 };
 
@@ -41,6 +42,7 @@ struct job {
 	/* In its own process. */
 	int messages;		  /* the command's standard error */
 	int64_t sign_in_until_ms; /* 0: it has asked for none */
+	enum reach reach;
 };
 
 /* One write, so that the links of two servers do not mix. */
@@ -80,10 +82,22 @@ static const char *watch_sign_in(void *owner, int64_t *until_ms)
 	return NULL;
 }
 
+/* Its last call follows the handshake, so any launcher has started the server by then. */
+static const char *watch_reach(void *owner, int64_t *until_ms)
+{
+	struct job *job = owner;
+	enum reach reach = reach_inspect();
+
+	job->reach = reach ? reach : job->reach;
+	return NULL;
+}
+
 /* The alarm ends a write to a server that has stopped reading. */
-static _Noreturn void run_job(struct job *job)
+static _Noreturn void run_job(struct job *job, struct arena *mem)
 {
 	unsigned seconds = job->launch->runs_bridge ? BRIDGE_SECONDS : LIST_SECONDS;
+	mcp_list_watch *watch = job->launch->runs_bridge ? watch_sign_in : NULL;
+	struct str record = job->launch->record;
 	struct buf definitions;
 	const char *why;
 	struct str text;
@@ -92,11 +106,14 @@ static _Noreturn void run_job(struct job *job)
 	job->messages = fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
 	dup2(job->log, STDERR_FILENO);
 	buf_init(&definitions, MCP_MESSAGE_MAX);
-	why = mcp_tool_list_launch(job->launch->record, (int)seconds * 1000,
-				   job->launch->runs_bridge ? watch_sign_in : NULL, job,
-				   &definitions);
+	if (job->launch == job->server->offer.launch) {
+		record = reach_mark_launch(record, mem);
+		watch = watch_reach;
+	}
+	why = mcp_tool_list_launch(record, (int)seconds * 1000, watch, job, &definitions);
 	text = why ? str_from(why) : buf_str(&definitions);
-	_exit(write(job->output, text.at, text.len) != (ssize_t)text.len || why);
+	_exit(write(job->output, text.at, text.len) != (ssize_t)text.len || why ? JOB_FAILED
+										: (int)job->reach);
 }
 
 /* At most the last `max` bytes. Closes the file. */
@@ -238,6 +255,11 @@ static void finish(struct job *job, struct found *found)
 		return;
 	if (job->pid > 0)
 		waitpid(job->pid, &status, 0);
+	if (WIFEXITED(status) && WEXITSTATUS(status) < JOB_FAILED) {
+		if (job->launch == job->server->offer.launch)
+			job->server->offer.reach = (enum reach)WEXITSTATUS(status);
+		status = 0;
+	}
 	output = take_file(job->output, MCP_MESSAGE_MAX, &found->editor.mem);
 	log = take_file(job->log, BRIDGE_LOG_MAX, &found->editor.mem);
 	if (status != 0)
@@ -267,7 +289,7 @@ void found_list_tools(struct found *found)
 			*job = (struct job){server, launch, -1, memfd_create("tools", MFD_CLOEXEC),
 					    memfd_create("log", MFD_CLOEXEC)};
 			if (job->output >= 0 && job->log >= 0 && (job->pid = fork()) == 0)
-				run_job(job);
+				run_job(job, &found->editor.mem);
 		}
 	}
 	for (size_t i = 0; i < JOBS_MAX; i++)

@@ -4,6 +4,8 @@ cli_sources += files(
   'entries.c',
   'listing.c',
   'notes.c',
+  'profile_offer.c',
+  'reach.c',
   'rules.c',
   'tool_file.c',
 )

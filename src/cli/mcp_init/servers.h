@@ -3,6 +3,8 @@
 #define CLI_MCP_INIT_SERVERS_H
 
 #include "cli/mcp/host_entries.h"
+#include "cli/mcp_init/reach.h"
+#include "config/profiles.h"
 #include "mcp/protocol/span.h"
 
 struct found_tool {
@@ -18,10 +20,11 @@ struct found_tool {
 
 /* One way to start a server. */
 struct found_launch {
-	struct str record;  /* see mcp/process/launch.h; it has secrets */
-	struct str command; /* as it is shown */
-	bool runs_bridge;   /* mcp-remote, which may ask for a sign-in */
-	bool is_unpicked;   /* a remote entry, which starts only if the user asks for it */
+	struct str record;    /* see mcp/process/launch.h; it has secrets */
+	struct str command;   /* as it is shown */
+	struct str variables; /* the names in its entry's `env`, each between two = */
+	bool runs_bridge;     /* mcp-remote, which may ask for a sign-in */
+	bool is_unpicked;     /* a remote entry, which starts only if the user asks for it */
 	struct found_launch *next;
 };
 
@@ -32,6 +35,15 @@ struct found_file {
 	struct found_file *next;
 };
 
+/* A profile for a server's own requests; see profile_offer.h. */
+struct found_offer {
+	const struct found_launch *launch; /* that it was found for; NULL: there is no offer */
+	struct profile profile;
+	struct str host;  /* empty: the profile's own, if it has one */
+	enum reach reach; /* listing.c sets it */
+	bool is_chosen;
+};
+
 /* All entries with one name. */
 struct found_server {
 	struct str name, entry_name;   /* in the gateway's file, and in the host's */
@@ -40,6 +52,8 @@ struct found_server {
 	struct str approved;	       /* its wrappers' --approve patterns, a line for each */
 	bool is_incomplete;	       /* an entry's tools are unknown */
 	bool has_unreached;	       /* a remote entry of it was not picked, or failed */
+	bool has_profile;	       /* its wrapper or its file already gives it one */
+	struct found_offer offer;
 	struct found_launch *launches;
 	struct found_tool *tools;
 	struct found_server *next;

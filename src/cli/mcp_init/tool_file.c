@@ -7,6 +7,7 @@
 #include "cli/init/init_output.h"
 #include "cli/local_gateway.h"
 #include "cli/mcp/cmd_mcp_install.h"
+#include "cli/mcp_init/profile_offer.h"
 #include "cli/mcp_init/rules.h"
 #include "cli/serve/mcp_config.h"
 #include "config/mcp.h"
@@ -66,6 +67,14 @@ static void write_action(struct draft *draft, const struct found_server *server,
 		tool->rule->has_default_hold && !draft->file.hold.len && !tool->needs_approval;
 }
 
+/* The inside of its mapping under `mcp_servers`. */
+static struct str server_settings(const struct found_server *server, struct arena *mem)
+{
+	if (!server->offer.is_chosen)
+		return STR("");
+	return arena_printf(mem, "profile: \"%s\"", profile_offer_setting(server, mem));
+}
+
 static void write_file(struct draft *draft, struct str data, struct buf *out)
 {
 	struct found *found = draft->found;
@@ -86,12 +95,14 @@ static void write_file(struct draft *draft, struct str data, struct buf *out)
 			MAX_WAIT_SECONDS);
 	buf_printf(out, "\nmcp_servers:   # the names of the hosts' entries\n");
 	for (const struct found_server *server = found->servers; server; server = server->next)
-		buf_printf(out, "  %.*s: {}%s\n",
+		buf_printf(out, "  %.*s: {%.*s}%s\n",
 			   STR_ARG(snippet_scalar(server->name, &found->editor.mem)),
+			   STR_ARG(server_settings(server, &found->editor.mem)),
 			   server->is_incomplete || server->has_unreached
 				   ? "   # its tools were not listed"
 				   : "");
-	buf_printf(out, "\nactions:\n%.*s", STR_ARG(buf_str(&draft->actions)));
+	if (draft->actions.len)
+		buf_printf(out, "\nactions:\n%.*s", STR_ARG(buf_str(&draft->actions)));
 	out->is_spoiled |= draft->actions.is_spoiled || found->editor.has_failed;
 }
 
@@ -129,6 +140,9 @@ static void add_server(struct draft *draft, const struct found_server *server)
 							: "protected",
 				   "");
 	}
+	if (server->offer.is_chosen)
+		add_result(draft, GROUP_PROTECTED, server->name,
+			   "its own requests are protected by the profile", " (by its profile)");
 	if (others && !isatty(STDOUT_FILENO))
 		host_print("  %s: %u tool%s that may write %s only recorded", server->name.at,
 			   others, others == 1 ? "" : "s", others == 1 ? "is" : "are");
@@ -148,7 +162,7 @@ static bool has_rule(const struct found_server *server)
 
 	while (tool && !tool->rule)
 		tool = tool->next;
-	return tool != NULL;
+	return tool || server->offer.is_chosen;
 }
 
 /* Prints what an existing file needs for this server's rules. */
@@ -170,11 +184,17 @@ static void print_additions(struct draft *draft, const struct found_server *serv
 			write_action(draft, server, tool);
 	}
 	putchar('\n');
-	host_print("For %s, add this under `actions` in %s:", server->name.at, file);
-	printf("\n%.*s\n", STR_ARG(buf_str(&draft->actions)));
+	if (draft->actions.len) {
+		host_print("For %s, add this under `actions` in %s:", server->name.at, file);
+		printf("\n%.*s\n", STR_ARG(buf_str(&draft->actions)));
+	}
+	if (server->offer.is_chosen)
+		host_print("Under `mcp_servers` in %s, give %s the setting `%.*s`.", file,
+			   server->name.at,
+			   STR_ARG(server_settings(server, &draft->found->editor.mem)));
 	if (!old && !file_is_version_2(file, NULL))
 		puts("That file needs version 2 first; see counterfoil config upgrade.");
-	if (!old || !settings_mcp_server(old, server->name))
+	if (!server->offer.is_chosen && (!old || !settings_mcp_server(old, server->name)))
 		printf("Also add `%s: {}` under `mcp_servers`.\n", server->name.at);
 	if (draft->has_approval && (!old || old->tokens.max_wait_ms > MAX_WAIT_SECONDS * 1000LL))
 		host_print("Also set `tokens: {max_wait: %ds}`, or a call waits silently for its "

@@ -38,8 +38,9 @@ def show(user, *arguments, answers=(), program=None):
 
 
 def guide(user, installs, **options):
-    return show(user, 'init', answers=[('Which of them', '1'), ('start 4 servers', 'y'), ('run twice', '5 11 12'),
-                                       ('your approval', '6'), ('Install it in', installs)], **options)
+    return show(user, 'init', answers=[('Which of them', '1'), ('start 4 servers', 'y'), ('Use it?', 'n'),
+                                       ('Use it?', 'n'), ('run twice', '1 2 12'), ('your approval', '7'),
+                                       ('Install it in', installs)], **options)
 
 
 def result(shown):
