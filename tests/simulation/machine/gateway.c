@@ -249,7 +249,8 @@ static void finish_connecting(struct loop_task *task)
 	if (current.accept(socket->peer))
 		channel_connected(channel, socket->fd);
 	else
-		channel_fail(channel, "could not connect to the upstream", false);
+		channel_fail(channel, (struct channel_failure){
+					      NET_OTHER, "could not connect to the upstream"});
 }
 
 /* Replaces libcurl. Only TLS and proxies use the channel's task, so it is free for this. */
