@@ -1,8 +1,8 @@
 /*
  * Talking to the gate.
  *
- * What it refuses is a Problem, whose words are for the person who looks. A session that is over is
- * told to whoever listens (onSignedOut), once for each.
+ * What it refuses is a Problem, whose words are for the person who looks. All tabs share one cookie, so
+ * the session can end or be replaced at any time. onSessionChange() reports both, once each.
  */
 import {parse} from './dom.js';
 
@@ -14,11 +14,14 @@ export class Problem extends Error {
 	}
 }
 
-let csrf = null;
-let signedOut = () => {};
+const SESSION = '/api/session';
 
-export function onSignedOut(callback) {
-	signedOut = callback;
+let session = null;
+let sessionChanged = () => {};
+
+/* The callback gets null, or the session of another user. */
+export function onSessionChange(callback) {
+	sessionChanged = callback;
 }
 
 async function read(response) {
@@ -34,8 +37,8 @@ async function read(response) {
 async function send(method, path, body, isRefresh) {
 	const headers = {};
 
-	if (csrf && method !== 'GET')
-		headers['X-Counterfoil-CSRF'] = csrf;
+	if (session && method !== 'GET')
+		headers['X-Counterfoil-CSRF'] = session.csrf;
 	if (body !== undefined)
 		headers['Content-Type'] = 'application/json';
 	if (isRefresh)
@@ -50,17 +53,28 @@ async function send(method, path, body, isRefresh) {
 	}
 }
 
-async function call(method, path, body, isRefresh) {
-	const response = await send(method, path, body, isRefresh);
+async function result(response) {
 	const document = await read(response);
 
 	if (response.ok)
 		return document;
-	if (response.status === 401 && csrf) {
-		csrf = null;
-		signedOut(document?.detail);
-	}
 	throw new Problem(response.status, document);
+}
+
+/* A request that got 401 had no effect. It is repeated if its user has signed in again in another tab. */
+async function call(method, path, body, isRefresh) {
+	const used = session, response = await send(method, path, body, isRefresh);
+
+	if (response.status !== 401 || !used)
+		return result(response);
+	const current = await findSession(), isSameUser = current?.credential === used.credential;
+
+	if (session === used) {
+		session = current;
+		if (!isSameUser)
+			sessionChanged(current);
+	}
+	return result(isSameUser && session?.csrf === current.csrf ? await send(method, path, body, isRefresh) : response);
 }
 
 export const get = (path, isRefresh) => call('GET', path, undefined, isRefresh);
@@ -74,29 +88,24 @@ export function query(path, values) {
 
 /* -- the session -------------------------------------------------------------------- */
 
-function keep(session) {
-	csrf = session.csrf;
-	return session;
+async function findSession() {
+	const response = await send('GET', SESSION);
+
+	return [401, 404].includes(response.status) ? null : result(response);
 }
 
 export async function resume() {
-	try {
-		return keep(await get('/api/session'));
-	} catch (problem) {
-		if (problem.status === 401 || problem.status === 404)
-			return null;
-		throw problem;
-	}
+	session = await findSession();
+	return session;
 }
 
 export async function signIn(credential) {
-	return keep(await call('POST', '/api/session', credential));
+	session = await result(await send('POST', SESSION, credential));
+	return session;
 }
 
+/* If it fails, the session is still valid. */
 export async function signOut() {
-	try {
-		await call('DELETE', '/api/session');
-	} finally {
-		csrf = null;
-	}
+	await call('DELETE', SESSION);
+	session = null;
 }

@@ -32,8 +32,8 @@ function showSignIn(message) {
 		spellcheck: 'false', autocapitalize: 'off'});
 	const alert = h('p', {class: 'alert', role: 'alert', id: 'sign-in-alert'});
 	const form = h('form', {class: 'sign-in-form', onsubmit: submit},
-		h('label', {for: 'sign-in-key'}, 'API key'), key,
-		h('p', {class: 'hint'}, 'API keys start with cfk_. You can also use the contents of the admin-token file, or the link that counterfoil serve prints.'),
+		h('label', {for: 'sign-in-key'}, 'Or enter an API key'), key,
+		h('p', {class: 'hint'}, 'It starts with cfk_. The contents of the admin-token file also work.'),
 		alert, h('button', {class: 'primary', type: 'submit'}, 'Sign in'));
 
 	key.id = 'sign-in-key';
@@ -47,11 +47,12 @@ function showSignIn(message) {
 		}
 	}
 	stop();
+	session = null;
 	document.body.dataset.signed = 'out';
 	document.title = 'Sign in – Counterfoil';
 	replace($('page'), h('section', {class: 'sign-in', 'aria-labelledby': 'sign-in-title'},
 		h('h1', {id: 'sign-in-title'}, 'Sign in'),
-		h('p', {class: 'lead'}, 'Review approvals, inspect operations and resolve unknown outcomes.'),
+		h('p', {class: 'lead'}, 'Run ', h('code', null, 'counterfoil console'), ' on the gateway’s machine, and open the link that it prints.'),
 		form));
 	alert.textContent = message ?? '';
 	key.focus();
@@ -60,19 +61,25 @@ function showSignIn(message) {
 async function signOut() {
 	try {
 		await api.signOut();
-		session = null;
 		showSignIn();
 	} catch (problem) {
-		announce(problem.message);
+		if (problem.status !== 401)
+			warn(`You are still signed in. ${problem.message}`);
 	}
+}
+
+/* Stays until the user opens another page. */
+function warn(text) {
+	$('warning')?.remove();
+	$('page').prepend(h('p', {class: 'alert', role: 'alert', id: 'warning'}, text));
 }
 
 function may(power) {
 	return session.powers.includes(power);
 }
 
-async function begin(given) {
-	const hasPage = () => !['', 'link'].includes(route().name);
+async function begin(given, warning) {
+	const hasPage = () => route().name !== '';
 
 	session = given;
 	const first = hasPage() ? null : await firstPage();
@@ -86,6 +93,8 @@ async function begin(given) {
 		h('button', {type: 'button', class: 'plain', onclick: signOut}, 'Sign out'));
 	listen();
 	go();
+	if (warning)
+		warn(warning);
 }
 
 /* What this user can act on. The overview also reports paused writes, a refused reload, and a gateway that does not respond. */
@@ -135,7 +144,8 @@ function go() {
 	if (where.name === 'runs' && where.id)
 		page = runPage;
 	if (!page || (page.power && !may(page.power))) {
-		location.hash = '#/overview';
+		history.replaceState(null, '', '#/overview');
+		go();
 		return;
 	}
 	shown?.stop?.();
@@ -218,32 +228,51 @@ function stop() {
 
 /* -- the beginning ------------------------------------------------------------------ */
 
-async function start() {
-	const where = route();
+/* Removes a sign-in link's token from the address, and returns it. */
+function takeLink() {
+	const {name, id} = route();
 
-	api.onSignedOut(() => {
-		session = null;
-		showSignIn('Your session has ended. Sign in again.');
-	});
-	$('skip').addEventListener('click', (event) => {
-		event.preventDefault();
-		$('page').focus();
-	});
-	window.addEventListener('hashchange', () => (session ? go() : start()));
-	try {
-		if (where.name === 'link' && where.id) {
-			history.replaceState(null, '', '#/');
-			begin(await api.signIn({link: where.id}));
+	if (name !== 'link')
+		return '';
+	history.replaceState(null, '', '#/');
+	return id;
+}
+
+/* A link that fails leaves the browser's session as it is. */
+async function enter(link) {
+	let warning;
+
+	if (link) {
+		try {
+			await begin(await api.signIn({link}));
 			return;
+		} catch (problem) {
+			warning = problem.message;
 		}
+	}
+	try {
 		const resumed = await api.resume();
-		if (resumed)
-			begin(resumed);
-		else
-			showSignIn();
+
+		await (resumed ? begin(resumed, warning) : showSignIn(warning));
 	} catch (problem) {
 		showSignIn(problem.message);
 	}
 }
 
-start();
+/* One at a time, or the late failure of an old link would undo a new one's sign-in. */
+let entering = enter(takeLink());
+
+api.onSessionChange((other) => (other ? begin(other, 'Another tab has signed in as a different user, so your last action was not carried out.') :
+	showSignIn('Your session has ended. Sign in again.')));
+$('skip').addEventListener('click', (event) => {
+	event.preventDefault();
+	$('page').focus();
+});
+window.addEventListener('hashchange', () => {
+	const link = takeLink();
+
+	if (session && !link)
+		go();
+	else
+		entering = entering.then(() => enter(link));
+});

@@ -60,9 +60,12 @@ class Page:
     def open(self, where):
         self.driver.get(f'{self.url}/#/{where}')
 
+    def new_link(self) -> str:
+        return LINK.search(command('console', '--data', self.gate.data).stdout)[1]
+
     def use_link(self):
         """Follow a link of `counterfoil console`, and return it."""
-        link = LINK.search(command('console', '--data', self.gate.data).stdout)[1]
+        link = self.new_link()
         self.driver.get(link)
         self.wait_text('Sign out')
         return link

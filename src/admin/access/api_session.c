@@ -190,9 +190,9 @@ static void answer_sign_in(struct api_call *call, int r, const struct session *s
 		answer(call, session, cookie);
 		break;
 	case SESSION_NONE:
-		api_refuse_caller(
-			call, STR("a link that signs nobody in"),
-			"This link has been used or has expired. Sign in with an API key.");
+		api_refuse_caller(call, STR("a link that signs nobody in"),
+				  "This link has been used or has expired. Run counterfoil console "
+				  "for a new one.");
 		break;
 	case SESSION_FULL:
 		api_problem(call, PROBLEM_OVERLOADED, "Too many sessions are open.");
