@@ -10,9 +10,10 @@ import {isSentIfNotExecuted, operationTable} from './operations.js';
 const PATH = '/api/operations/resolve';
 const PER_REQUEST = 500, PREVIEW = 5;
 const OUTCOMES = [
-	['Executed', {happened: true}],
-	['Not executed: mark as failed', {happened: false, retry: false}],
-	['Not executed: allow a retry', {happened: false, retry: true}],
+	['Not executed: allow a retry', {happened: false, retry: true}, 'Each is sent when its client retries. If one was executed, that duplicates it.'],
+	['Not executed: mark as failed', {happened: false, retry: false}, 'They are never sent, and their clients’ retries get an error.'],
+	['Executed, without responses: retries get 410', {happened: true},
+		'They are never sent again. Each client’s retry gets 410 until you add the response. To give it a result now, resolve the write on its own card.'],
 ];
 
 async function dryRun(operations, filter) {
@@ -38,10 +39,11 @@ function confirmation(found, close) {
 	let done = 0, resolved = 0;
 
 	outcome.addEventListener('change', () => {
-		const {happened, retry} = OUTCOMES[outcome.value]?.[1] ?? {};
+		const [, {happened, retry} = {}, effect] = OUTCOMES[outcome.value] ?? [];
 
-		replace(warning, happened && warned.length ? h('p', {class: 'notice'}, `For ${formatted(warned.length)} of these: ${warned[0].warning} You can add it later on each operation’s page.`) : null,
-			retry && sent ? h('p', {class: 'notice'}, `The gateway sends ${formatted(sent)} of these at once. Do not make them another way.`) : null);
+		replace(warning, effect && !(retry && sent === found.length) ? h('p', {class: 'effect'}, effect) : null,
+			happened && warned.length ? h('p', {class: 'notice'}, `For ${formatted(warned.length)} of these: ${warned[0].warning} You can add it later on each operation’s page.`) : null,
+			retry && sent ? h('p', {class: 'notice'}, `The gateway sends ${formatted(sent)} of these at once, which duplicates any that was executed. Do not make them another way.`) : null);
 	});
 
 	async function submit(event) {
@@ -64,8 +66,7 @@ function confirmation(found, close) {
 		operationTable(found.slice(0, PREVIEW), 'Selection'),
 		found.length > PREVIEW ? h('p', {class: 'hint'}, `and ${formatted(found.length - PREVIEW)} more`) : null,
 		h('form', {class: 'answer-form', onsubmit: submit},
-			field('Outcome at the upstream', outcome, 'It must be true of every one. If an executed write is marked as not executed, a retry will duplicate it. ' +
-				'The retry of an executed write gets 410 until you add its response.'),
+			field('Outcome at the upstream', outcome, 'It must be true of every one.'),
 			warning, field('Evidence', why), alert,
 			h('div', {class: 'buttons'}, send, h('button', {type: 'button', class: 'plain', onclick: () => close('')}, 'Back'))));
 }

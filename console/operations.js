@@ -42,9 +42,9 @@ export const keyedTitle = (operation) => [title(operation),
 export const isToolError = ({method, upstream_status: status}) => method === 'tools/call' && [200, 400, 422, 424].includes(status);
 export const upstreamStatus = (operation) => (isToolError(operation) ? 'tool error' : operation.upstream_status);
 
-/* Null if the request's preview shows them, and the action declares no summary. */
+/* Null if the request's preview shows them. */
 export function summaryFields({summary, request_preview: preview}) {
-	const fields = !summary?.text && preview?.body && !preview.truncated ? [] : Object.entries(summary?.fields ?? {});
+	const fields = preview?.body && !preview.truncated ? [] : Object.entries(summary?.fields ?? {});
 
 	return fields.length ? h('dl', {class: 'fields'}, fields.map(([name, value]) => h('div', null, h('dt', null, said(name)), h('dd', null, said(value))))) : null;
 }
@@ -260,12 +260,13 @@ export function allFacts(operation) {
 	]);
 }
 
-export function responseInput(label, required) {
-	const input = h('textarea', {rows: 4, name: 'response', required, spellcheck: 'false'});
+export function responseInput(label) {
+	const input = h('textarea', {rows: 4, name: 'response', required: true, spellcheck: 'false'});
 
 	return {
-		element: field(label, input, 'A JSON body, an HTTP response as curl -i prints it, or an MCP tool result. Retries and restarted tasks get it. Without a stored response, retries get 410.'),
-		values: () => (input.value.trim() ? {happened: true, response: input.value} : {}),
+		input,
+		element: field(label, input, 'What the upstream would have returned: a JSON body, an HTTP response as curl -i prints it, or an MCP tool result.'),
+		values: () => ({happened: true, response: input.value}),
 	};
 }
 
@@ -284,6 +285,7 @@ function decisionForm(operation, verb, label, danger, done, extra) {
 		event.preventDefault();
 		try {
 			await post(`/api/operations/${encodeURIComponent(operation.id)}/${verb}`, {why: why.value.trim(), ...extra?.values()});
+			event.target.dataset.sent = '';
 			done();
 		} catch (problem) {
 			alert.textContent = problem.message;
@@ -349,10 +351,20 @@ function decisions(operation, context, done) {
 			decisionForm(operation, 'reference', 'Add reference', 'The change is audited and cannot be undone.', done, referenceInput())));
 	if (operation.state === 'completed' && !operation.response?.kept && !operation.erased)
 		made.push(h('details', {class: 'fold'}, h('summary', null, 'Add response…'),
-			decisionForm(operation, 'resolve', 'Add response', 'The change is audited and cannot be undone.', done, responseInput('Response to replay', true))));
+			decisionForm(operation, 'resolve', 'Add response', 'The change is audited and cannot be undone.', done, responseInput('Response to replay'))));
 	if (operation.can_free_key && !operation.refused) /* otherwise it follows the refusals */
 		made.push(freeKey(operation, context, done));
 	return made.length ? h('div', {class: 'decisions'}, made) : null;
+}
+
+/* Redraws `body`, but keeps each open form with what was typed in it, if it is still offered. */
+function keepingForms(body, draw) {
+	const folds = () => [...body.querySelectorAll('details:has(> form)')], label = (fold) => fold.firstChild.textContent;
+	const open = folds().filter((fold) => fold.open && !fold.querySelector('form[data-sent]'));
+
+	draw();
+	for (const fold of open)
+		folds().find((other) => label(other) === label(fold))?.replaceWith(fold);
 }
 
 export const operation = {
@@ -395,7 +407,7 @@ export const operation = {
 				found.otherKeys = context.may('audit') ? await otherKeys(found, isRefresh).catch(() => []) : [];
 				const now = JSON.stringify(found);
 				if (now !== drawn && !(isRefresh && body.querySelector('form:focus-within, details[open]:focus-within form'))) {
-					draw(found);
+					keepingForms(body, () => draw(found));
 					drawn = now;
 				}
 				alert.textContent = '';

@@ -1,13 +1,14 @@
 /*
  * Unknown operations: what the gate knows of each, and a person's word for those who found out.
  */
-import {h, replace, said, when, count, state, emptyPlace, operationLink, field, moment} from './dom.js';
-import {get, post, query} from './api.js';
+import {h, replace, said, when, count, state, emptyPlace, operationLink, moment} from './dom.js';
+import {get, query} from './api.js';
 import {bulkResolver} from './bulk.js';
 import {requestPreview, storedResponse} from './contents.js';
 import {businessKey, keyCell} from './keys.js';
 import {STALLED_STATES, TO_RESOLVE, countOf, countStalled, fetchPage, filterForm, foldedFilter, formatted, pager, refresher, table} from './list.js';
-import {allFacts, blocking, hostOf, isResolvableJob, isSentIfNotExecuted, isToolError, keyedTitle, responseInput, sendingNotice, summaryFields, title, upstreamStatus} from './operations.js';
+import {allFacts, blocking, hostOf, isResolvableJob, isToolError, keyedTitle, sendingNotice, summaryFields, title, upstreamStatus} from './operations.js';
+import {executedForm, notExecutedForm} from './resolve.js';
 
 const ROWS = 200, CARDS = 25;
 const FILTERS = [['token', 'Idempotency key'], ['business_key', 'Business key'], ['action', 'Action'], ['task', 'Task'], ['account', 'Account']];
@@ -64,7 +65,7 @@ function overview(operations) {
 function stalledTable(operations) {
 	const rows = operations.map((operation) => h('tr', null,
 		h('td', {class: 'request-title'}, h('a', {href: '#/operations/' + operation.id}, title(operation))),
-		keyCell(operation), h('td', null, state(operation.state)), h('td', {class: 'request-title'}, said(operation.stalled_by))));
+		keyCell(operation), h('td', null, state(operation.state)), h('td', null, said(operation.stalled_by))));
 
 	return rows.length ? [h('h2', null, 'Stalled writes'), table('Stalled writes', ['Write', 'Key', 'State', 'Cause'], rows)] : null;
 }
@@ -85,58 +86,6 @@ function quietSections(finishing, unblocked, more) {
 			quietTable('Other unknown writes', unblocked, blocking)) : null,
 		more ? h('p', {class: 'hint'}, 'Older writes that need no action are in ', h('a', {href: more}, 'the list of all unknown ones'), '.') : null,
 	];
-}
-
-function retryLabel(operation) {
-	const effect = isSentIfNotExecuted(operation) ? 'Allow a retry, which the gateway sends at once' : operation.unique_per ? 'Allow a retry' : 'Allow a retry with the same idempotency key';
-
-	return operation.unique_per ? `${effect}. Otherwise, requests with this business key get 403 until it is freed.` : effect;
-}
-
-/* By the operation as the decision left it. The dispatcher may already have sent it. */
-function afterNotExecuted(operation, mayRetry) {
-	if (!mayRetry || operation.state === 'cancelled')
-		return 'It will not be sent.';
-	return operation.next_action?.what === 'retry' && operation.state === 'queued' ? 'It is sent only if its client retries.' : 'The gateway sends it again now. Do not make it another way.';
-}
-
-function resolveForm(operation, happened, card) {
-	const why = h('textarea', {rows: 2, name: 'why', required: true, maxlength: 2000});
-	const reference = h('input', {name: 'reference', autocomplete: 'off', spellcheck: 'false'});
-	const response = responseInput('Response to replay (optional)', false);
-	const retry = h('input', {type: 'checkbox', name: 'retry'});
-	const alert = h('p', {class: 'alert', role: 'alert'});
-
-	retry.id = 'retry-' + operation.id;
-	return h('form', {class: 'answer-form', onsubmit: async (event) => {
-		event.preventDefault();
-		if (!why.value.trim()) {
-			alert.textContent = 'Describe how you checked the outcome.';
-			why.focus();
-			return;
-		}
-		try {
-			const resolved = await post(`/api/operations/${encodeURIComponent(operation.id)}/resolve`, {
-				happened, why: why.value.trim(), ...(operation.needs_operator || !isResolvableJob(operation) ? {epoch: operation.epoch} : {}),
-				...(happened && reference.value.trim() ? {reference: reference.value.trim()} : {}),
-				...(happened ? response.values() : {retry: retry.checked}),
-			});
-			card.done(happened ? `Recorded as executed. ${response.values().response ? 'Retries get that response' : 'Retries get 410 unless a response is stored'}.` :
-				`Recorded as not executed. ${afterNotExecuted(resolved, retry.checked)}`);
-		} catch (problem) {
-			alert.textContent = problem.message;
-		}
-	}, onkeydown: (event) => {
-		if (event.key === 'Escape')
-			card.close();
-	}},
-		h('p', null, happened ? 'Confirm that the upstream executed this write.' : 'Confirm that the upstream did not execute this write. If it did, a retry will duplicate it.'),
-		field('Evidence', why),
-		happened ? [field('Upstream resource ID (optional)', reference),
-			operation.reference_warning ? h('p', {class: 'notice'}, operation.reference_warning, ' You can add it later on the operation’s page.') : null, response.element] :
-			h('p', {class: 'check'}, retry, h('label', {for: retry.id}, retryLabel(operation))),
-		alert, h('div', {class: 'buttons'}, h('button', {type: 'submit', class: happened ? 'primary' : 'danger'}, happened ? 'Mark as executed' : 'Mark as not executed'),
-			h('button', {type: 'button', class: 'plain', onclick: () => card.close()}, 'Back')));
 }
 
 class Card {
@@ -174,13 +123,13 @@ class Card {
 			return;
 		}
 		replace(this.actions, h('div', {class: 'buttons'},
-			h('button', {type: 'button', onclick: () => this.ask(true)}, 'Mark as executed…'),
-			h('button', {type: 'button', onclick: () => this.ask(false)}, 'Mark as not executed…')));
+			h('button', {type: 'button', onclick: () => this.ask(executedForm)}, 'Mark as executed…'),
+			h('button', {type: 'button', onclick: () => this.ask(notExecutedForm)}, 'Mark as not executed…')));
 	}
 
-	ask(happened) {
+	ask(form) {
 		this.open = true;
-		replace(this.actions, resolveForm(this.operation, happened, this));
+		replace(this.actions, form(this));
 		this.actions.querySelector('textarea').focus();
 	}
 
@@ -234,11 +183,11 @@ export const unknown = {
 		const pages = pager('#/unknown', values), stalledPages = pager('#/unknown', values, 'stalled');
 		const refresh = refresher(alert, load);
 		const bulk = bulkResolver(selection, refresh), others = h('div');
-		const rows = h('div'), stalled = h('div');
+		const rows = h('div'), stalled = h('div'), heading = h('h2', {hidden: true}, 'Unknown writes');
 		let total = 0, drawn = '', drawnStalled = '', drawnQuiet = '';
 
 		replace(root, h('h1', null, 'Unknown'), lead, foldedFilter(filter, filterForm('#/unknown', 'Unknown operations', context, FILTERS)),
-			alert, stalled, stalledPages.element, context.may('operate') ? bulk.element : null, rows, list, pages.element, others);
+			alert, stalled, stalledPages.element, h('div', null, heading), context.may('operate') ? bulk.element : null, rows, list, pages.element, others);
 
 		function showSelection() {
 			bulk.show(total, [...cards.values()].filter((card) => card.box.checked).map((card) => card.operation));
@@ -274,6 +223,7 @@ export const unknown = {
 			if (now !== drawnStalled)
 				replace(stalled, stalledTable(items));
 			drawnStalled = now;
+			heading.hidden = !items.length;
 			stalledPages.show(hasMore && items[items.length - 1]?.id);
 			return hasMore || stalledCursor ? countStalled(filter) : items.length;
 		}

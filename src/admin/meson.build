@@ -15,7 +15,7 @@ sources += files(
 console_pages = [
   'index.html', 'style.css', 'icon.svg', 'api.js', 'app.js', 'approvals.js', 'charts.js', 'dom.js',
   'operations.js', 'system.js', 'unknown.js', 'verification.js', 'bulk.js', 'list.js',
-  'contents.js', 'proof.js', 'run_report.js', 'search.js', 'held.js', 'runs.js',
+  'contents.js', 'proof.js', 'run_report.js', 'search.js', 'held.js', 'runs.js', 'resolve.js',
   'keys.js', 'caps.js', 'notices.js',
 ]
 embedded = {'openapi.json': files('../../docs/openapi.json')}

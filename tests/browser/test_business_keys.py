@@ -43,7 +43,7 @@ def test_lists_show_business_keys(page, job):
             page.look(width)
             assert not page.is_wider_than_screen()
     page.press('Mark as executed…')
-    page.wait_text('Without a stored response, retries get 410')
+    page.wait_text('The client’s retry will get 410')
 
 
 def test_refusal_is_found_and_its_key_freed(page, job, upstream):

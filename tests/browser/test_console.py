@@ -215,6 +215,7 @@ def test_resolve_an_unknown_one(page, gate, upstream):
     page.press('Mark as executed…', id)
     page.write('textarea', 'The ticket is there.')
     page.write('input[name=reference]', 'T-17')
+    page.write('textarea[name=response]', '{"id": "T-17"}')
     page.press('Mark as executed', id)
     page.wait_text('Recorded')
     found = gate.operation(id, AGENT)
@@ -224,7 +225,7 @@ def test_resolve_an_unknown_one(page, gate, upstream):
 @pytest.mark.parametrize('may_retry', [False, True])
 @pytest.mark.slow
 def test_resolve_one_that_did_not_happen(page, gate, upstream, may_retry):
-    # Shows that its caller sends it again only where the person has said so.
+    # Shows that its caller sends it again unless the person has forbidden that.
     token = f'unknown-not-{may_retry}'
     id = lose(gate, upstream, token)
     before = upstream.effects('/v1/tickets')
@@ -232,7 +233,7 @@ def test_resolve_one_that_did_not_happen(page, gate, upstream, may_retry):
     page.open('unknown')
     page.press('Mark as not executed…', id)
     page.write('textarea', 'No such ticket.')
-    if may_retry:
+    if not may_retry:
         page.all(f'[data-operation="{id}"] input[type=checkbox]')[0].click()
     page.press('Mark as not executed', id)
     page.wait_text('Recorded')

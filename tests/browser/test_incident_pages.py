@@ -86,7 +86,7 @@ def check_approvals(page):
 def check_unknown_payment(page, gate):
     visit(page, f'unknown?business_key=INV-{UNKNOWN}', 'article')
     card = page.text_of('article')
-    for shown in ('Pay 60.37 EUR for “INV-1137”', 'amount\n60.37 EUR', 'card\n••••', '<img src=x>'):
+    for shown in ('Pay 60.37 EUR for “INV-1137”', '••••', '<img src=x>'):
         assert shown in card
     assert 'tok_secret' not in page.driver.page_source and not page.all('main img')
     for _ in range(3):

@@ -52,7 +52,6 @@ def test_card_says_what_a_decision_sends(page: Page, gate: Gate, upstream: Upstr
     assert (shown['first_sent'] > shown['created']) == sends
     assert ('which the gateway sends at once' in page.text) == sends and 'will not send' not in page.text
     page.write('textarea[name=why]', 'the bank has nothing')
-    page.wait_for('input[name=retry]').click()
     page.press('Mark as not executed')
     page.wait_text('The gateway sends it again now' if sends else 'It is sent only if its client retries')
     if not sends:

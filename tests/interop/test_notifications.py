@@ -110,6 +110,7 @@ def test_a_lost_response_is_resolved_from_a_phone(gateway, upstream, ntfy, phone
     phone.shot('phone-unknown')
     phone.press('Mark as executed…', id)
     phone.write('textarea[name=why]', 'Ticket 17 is there')
+    phone.write('textarea[name=response]', '{"id": 17}')
     phone.shot('phone-unknown-confirm')
     phone.press('Mark as executed', id)
     phone.wait_text('Recorded as executed.')

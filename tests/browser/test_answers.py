@@ -1,0 +1,109 @@
+"""Each answer to an unknown write says what the client's retry will get, and the defaults give it a result."""
+import pathlib
+from typing import Iterator
+
+import pytest
+
+from contract.states import STATES, reach, settings
+from harness.gate import Gate
+from harness.upstream import Upstream
+
+from page import Page
+
+RESPONSE = '{"id": "found-1"}'
+
+
+@pytest.fixture
+def gate(upstream: Upstream, tmp_path: pathlib.Path) -> Iterator[Gate]:
+    running = Gate(tmp_path / 'gate', None, settings(upstream)).start()
+    yield running
+    running.stop()
+
+
+def begin(page: Page, id: str, answer: str) -> None:
+    page.use_link()
+    page.open(f'unknown/{id}')
+    page.wait_text('All unknown outcomes')
+    page.press(answer + '…')
+    page.write('textarea[name=why]', 'looked it up')
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('name', ['lost', 'made-despite-507'])
+def test_executed_needs_a_response(page: Page, gate: Gate, upstream: Upstream, name: str) -> None:
+    shop, first = reach(gate, upstream, 1, STATES[name])
+    made = len(shop.made)
+    begin(page, first.operation, 'Mark as executed')
+    page.press('Mark as executed')
+    assert page.all('textarea[name=response]:invalid') and shop.show(first)['state'] == 'unknown'
+    assert page.text_of('.effect') == 'The write is never sent again. The client’s retry gets this response.'
+    page.write('textarea[name=response]', RESPONSE)
+    page.press('Mark as executed')
+    page.wait_text('The client’s retry gets the stored response.')
+    assert shop.send(key='key-1').json() == {'id': 'found-1'} and len(shop.made) == made
+
+
+@pytest.mark.parametrize('keeps', [True, False])
+def test_job_has_a_response_already(page: Page, gate: Gate, upstream: Upstream, keeps: bool) -> None:
+    shop, first = reach(gate, upstream, 1, STATES['job'])
+    begin(page, first.operation, 'Mark as executed')
+    assert 'the response that accepted the job' in page.text_of('.effect') and '410' not in page.text_of('form')
+    if not keeps:
+        page.wait_for('input[name=no_response]').click()
+        page.write('textarea[name=response]', '{"status": "done"}')
+    page.press('Mark as executed')
+    page.wait_text('The client’s retry gets the stored response.')
+    assert shop.send(key='key-1').status == (202 if keeps else 200)
+
+
+def test_response_is_left_out_deliberately(page: Page, gate: Gate, upstream: Upstream) -> None:
+    shop, first = reach(gate, upstream, 1, STATES['lost'])
+    begin(page, first.operation, 'Mark as executed')
+    page.wait_for('input[name=no_response]').click()
+    assert 'retry gets 410' in page.text_of('.effect')
+    page.press('Mark as executed')
+    page.wait_text('retry gets 410 until you add a response')
+    assert shop.send(key='key-1').status == 410
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('may_retry, effect, status, made', [
+    (True, 'The client’s retry is sent', 201, 1), (False, 'The client’s retry gets 403', 403, 0)])
+def test_not_executed(page: Page, gate: Gate, upstream: Upstream, may_retry: bool, effect: str, status: int,
+                      made: int) -> None:
+    shop, first = reach(gate, upstream, 1, STATES['lost'])
+    begin(page, first.operation, 'Mark as not executed')
+    if not may_retry:
+        page.wait_for('input[name=retry]').click()
+    assert effect in page.text_of('.effect')
+    page.press('Mark as not executed')
+    page.wait_text('Recorded as not executed')
+    assert (shop.send(key='key-2').status, len(shop.made)) == (status, made)
+
+
+def test_bulk_answer_says_what_retries_get(page: Page, gate: Gate, upstream: Upstream) -> None:
+    reach(gate, upstream, 1, STATES['lost'])
+    page.use_link()
+    page.press('Resolve 1 operation…')
+    page.wait_for('select[name=outcome]')
+    effects = ['sent when its client retries', 'retries get an error', 'retry gets 410']
+    for option, effect in zip(page.all('select[name=outcome] option')[1:], effects, strict=True):
+        option.click()
+        assert effect in page.text_of('.effect')
+
+
+def test_half_typed_response_survives_a_retry(page: Page, gate: Gate, upstream: Upstream) -> None:
+    shop, first = reach(gate, upstream, 1, STATES['lost'])
+    gate.operator(f'/api/operations/{first.operation}/resolve', 'POST', {'happened': True, 'why': 'seen'})
+    page.use_link()
+    page.open(f'operations/{first.operation}')
+    page.click(lambda: next((e for e in page.all('summary') if e.text == 'Add response…'), None), 'the form')
+    page.write('textarea[name=response]', RESPONSE[:8])
+    page.wait_for('h1').click()  # the operator looks up the rest elsewhere
+    assert shop.send(key='key-1').status == 410
+    page.wait_text('A retry was refused')
+    page.write('textarea[name=response]', RESPONSE[8:])
+    page.write('input[name=why]', 'statement')
+    page.press('Add response')
+    page.wait_text('added the response; statement')
+    assert shop.send(key='key-1').json() == {'id': 'found-1'}
