@@ -4,7 +4,7 @@
  * A page is an object {title, power, show(root, context)}; show() returns {refresh(), stop()}. The
  * bell of /api/events asks the page that is shown to fetch anew; nothing is taken from the bell itself.
  */
-import {h, replace} from './dom.js';
+import {h, replace, updateTimes} from './dom.js';
 import * as api from './api.js';
 import {countOf, countToResolve, formatted} from './list.js';
 import {approvals} from './approvals.js';
@@ -16,7 +16,7 @@ import {unknown} from './unknown.js';
 import {runPage, runs} from './runs.js';
 import {overview, locks, audit} from './system.js';
 
-const REFRESH_MS = 300, REFRESH_MAX_MS = 2000, POLL_MS = 20000;
+const REFRESH_MS = 300, REFRESH_MAX_MS = 2000, POLL_MS = 20000, TIMES_MS = 1000;
 
 const pages = {overview, approvals, operations, unknown, runs, caps, locks, audit};
 const navigation = ['overview', 'unknown', 'approvals', 'operations', 'runs', 'caps', 'locks', 'audit'];
@@ -264,6 +264,7 @@ let entering = enter(takeLink());
 
 api.onSessionChange((other) => (other ? begin(other, 'Another tab has signed in as a different user, so your last action was not carried out.') :
 	showSignIn('Your session has ended. Sign in again.')));
+setInterval(updateTimes, TIMES_MS);
 $('skip').addEventListener('click', (event) => {
 	event.preventDefault();
 	$('page').focus();

@@ -141,6 +141,18 @@ function answersSoFar(approval) {
 		answer.why ? [': ', said(answer.why)] : null)));
 }
 
+/* The gateway's test for one person: the same credential, or the same name in a shared account. It also enforces it. */
+function isUser({by, agent, account}, session) {
+	return by === session.credential || (Boolean(agent) && agent === session.agent && (!account || !session.account || account === session.account));
+}
+
+/* Null if this user may approve it. */
+function whyNotApprover({answers, asked, needed, given}, session) {
+	if (answers?.some((answer) => isUser(answer, session)))
+		return `You have approved this request. It needs ${count(needed - given, 'more approver')}.`;
+	return asked && isUser(asked, session) ? 'You made this request, so another approver must approve it.' : null;
+}
+
 function differentRequest({different_request: other}) {
 	return other ? h('p', {class: 'consequence', role: 'note'}, 'A different request for this write was rejected ', when(other.at),
 		'. It differs in ', said(other.differs_in), '. Approving sends only the one shown here.') : null;
@@ -233,11 +245,11 @@ class Card {
 	draw() {
 		const {approval} = this;
 		const title = 'approval-' + ++numbers;
+		const key = keyAfter(approval.summary === approval.action ? null : approval.summary, approval.operation);
 
 		this.element.setAttribute('aria-labelledby', title);
 		replace(this.details,
-			h('summary', {class: 'row'}, h('h2', {id: title, class: 'summary'}, said(approval.summary ?? approval.action),
-				keyAfter(approval.summary === approval.action ? null : approval.summary, approval.operation)),
+			h('summary', {class: 'row'}, h('h2', {id: title, class: 'summary'}, said(approval.summary ?? approval.action), key),
 				approval.alike ? h('span', {class: 'chip'}, `+${approval.alike} identical`) : null,
 				h('span', {class: 'quiet'}, requester(approval)), reversibility(approval), this.time),
 			h('div', {class: 'chips'}, (approval.summary ?? approval.action).startsWith(approval.action) ? null : h('span', {class: 'chip'}, said(approval.action)),
@@ -247,7 +259,7 @@ class Card {
 			identicalWrite(approval),
 			earlierUnknown(approval.operation),
 			facts([
-				['Business key', businessKey(approval.operation, this.context.may('decide') && 'the request’s content')],
+				['Business key', key && businessKey(approval.operation, this.context.may('decide') && 'the request’s content')],
 				['Destination', destination(approval)],
 				['Path and query', approval.sent?.target?.includes('?') ? h('code', null, said(approval.sent.target)) : null],
 				['Headers', headers(approval)],
@@ -279,6 +291,7 @@ class Card {
 		const {loadError, body_truncated: isTruncated, operation} = this.approval;
 		const button = (text, style, onclick) => h('button', {type: 'button', class: style, onclick}, text);
 		const deny = this.context.may('decide') ? button('Deny…', 'quiet-danger', () => this.ask('deny')) : null;
+		const notApprover = whyNotApprover(this.approval, this.context.session);
 
 		if (loadError) {
 			return [h('p', {class: 'alert', role: 'alert'}, 'The request could not be loaded, so it cannot be approved yet. ', loadError),
@@ -286,6 +299,8 @@ class Card {
 		}
 		if (!deny)
 			return h('p', {class: 'quiet'}, 'Your role cannot see a request’s body and fields, or approve or deny it.');
+		if (notApprover)
+			return [h('p', {class: 'done'}, notApprover), h('div', {class: 'buttons'}, deny)];
 		if (isTruncated) {
 			return [h('p', {class: 'alert', role: 'alert'}, 'The body is too long to show in full. Check it at its source, and then run ',
 				h('code', null, 'counterfoil approve ' + operation.id), ', with this gateway’s --data if it has one.'),
@@ -383,12 +398,15 @@ function fold(list) {
 }
 
 function pastRow(approval) {
-	const last = approval.answers?.[approval.answers.length - 1];
+	const answers = approval.answers ?? [], name = (answer) => who(answer.agent || answer.by);
+	const isShort = answers.length > 0 && approval.given < approval.needed && answers.every(({verdict}) => verdict === 'approved');
 
 	return h('tr', null, h('td', null, h('a', {href: '#/operations/' + approval.operation.id}, said(approval.summary || approval.operation.action))),
 		keyCell(approval.operation), h('td', null, state(approval.operation.state)),
-		h('td', null, last ? [last.verdict, ' by ', who(last.agent || last.by)] : h('span', {class: 'quiet'}, 'no decision')),
-		h('td', null, last?.why ? said(last.why) : ''), h('td', null, when(approval.asked?.at)));
+		h('td', {class: 'name'}, answers.length ? answers.map((answer) => h('div', null, answer.verdict, ' by ', name(answer))) : h('span', {class: 'quiet'}, 'no decision'),
+			isShort ? h('div', {class: 'quiet'}, `only ${approval.given} of ${approval.needed} approvals`) : null),
+		h('td', null, answers.filter(({why}) => why).map((answer) => h('div', null, answers.length > 1 ? [name(answer), ': '] : null, said(answer.why)))),
+		h('td', null, when(approval.asked?.at)));
 }
 
 function past(list) {

@@ -65,12 +65,15 @@ export function said(text, className) {
 	return whole;
 }
 
+const PART = /[^/=&,@ ]+[/=&,@ ]*|[/=&,@ ]+[^/=&,@ ]*[/=&,@ ]*/gu, WORD = /[^-_.:+]{1,32}[-_.:+]{0,4}|[-_.:+]{1,32}/gu, PART_MAX = 24;
+
 /* The same for a key or path, whose line may break after a separator, but not inside a word of usual length. */
 export function saidInParts(text) {
 	const whole = said(text);
+	const parts = (string) => (string.match(PART) ?? []).flatMap((part) => (part.length > PART_MAX ? part.match(WORD) : part));
 
 	for (const node of [...whole.childNodes].filter((child) => child instanceof Text))
-		node.replaceWith(...(node.data.match(/[^/=&,@ ]{1,32}[/=&,@ ]*|[/=&,@ ]+[^/=&,@ ]{0,32}[/=&,@ ]*/gu) ?? []).flatMap((part, i) => (i ? [h('wbr'), part] : part)));
+		node.replaceWith(...parts(node.data).flatMap((part, i) => (i ? [h('wbr'), part] : part)));
 	return whole;
 }
 
@@ -210,7 +213,17 @@ export function when(time) {
 		return h('span', {class: 'quiet'}, '–');
 	if (Date.parse(time) - Date.now() > NEVER_S * 1000)
 		return 'never';
-	return h('time', {datetime: time, title: time}, ago(time));
+	return h('time', {class: 'relative', datetime: time, title: time}, ago(time));
+}
+
+/* Brings every when() on the page up to date. */
+export function updateTimes() {
+	for (const element of document.querySelectorAll('time.relative')) {
+		const text = ago(element.dateTime);
+
+		if (text !== element.textContent)
+			element.textContent = text;
+	}
 }
 
 export function clock(time) {

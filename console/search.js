@@ -216,7 +216,7 @@ export const operations = {
 				attemptTable(items),
 				identical?.items.length ? [h('h2', null, 'Other operations with this request'), operationTable(identical.items, 'Identical requests')] : null,
 				values.search ? searchLimit(values, page, context) : null, page.searched ? reach(page.searched) : null);
-			proof.hidden = !(context.may('audit') && values.search && items.length && isWhole);
+			proof.hidden = !(context.may('audit') && values.search && items.length && (isWhole || isPartial));
 			paging.show(next);
 			if (pages.dataset.next !== String(next))
 				replace(pages, paging.element);

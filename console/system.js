@@ -6,7 +6,7 @@ import {get, query} from './api.js';
 import {troubleNotices} from './notices.js';
 import {columnsOf, outcomeChart, legend} from './charts.js';
 import {operationTable} from './operations.js';
-import {TO_RESOLVE, countOf, countsOf, fetchPage, filterForm, formatted, pager, refresher, table} from './list.js';
+import {TO_RESOLVE, countOf, countsOf, fetchPage, filterForm, foldedFilter, formatted, pager, refresher, table} from './list.js';
 import {verificationPanel} from './verification.js';
 
 const COLUMNS = 48;
@@ -197,15 +197,16 @@ function published(status) {
 const eventName = (name) => (name === 'refused' ? 'rejected' : name);
 
 function entryRow(entry) {
-	const move = entry.to ? [h('span', {class: 'quiet'}, `${stateName(entry.from ?? 'new')} → `), stateName(entry.to)] : '';
+	const move = entry.to ? [h('span', {class: 'quiet'}, `${stateName(entry.from ?? 'new')} → `), stateName(entry.to)] : null;
+	const details = entry.reason ?? entry.note ?? entry.why ?? entry.action;
 
 	if (!entry.readable)
 		return h('tr', null, h('td', null, entry.seq), h('td', null, moment(entry.time)), h('td', {colspan: 5, class: 'quiet'}, `${entry.type}: decryption key unavailable`));
 	return h('tr', null, h('td', null, entry.seq), h('td', null, h('time', {datetime: entry.time, title: entry.time}, moment(entry.time).split(' ').map((part) => [h('span', {class: 'updated'}, part), ' ']))),
 		h('td', {class: 'what'}, (entry.events ?? [entry.event ?? entry.type]).map((name) => [h('b', {title: 'Logged as ' + name}, said(eventName(name))), ' '])),
 		h('td', null, entry.operation ? operationLink(entry.operation) : said(entry.subject ?? '')),
-		h('td', null, move), h('td', {class: 'what'}, said([...new Set([entry.by, entry.agent])].filter(Boolean).join(' · '))),
-		h('td', {class: 'wide'}, said(entry.reason ?? entry.note ?? entry.why ?? entry.action ?? '')));
+		h('td', null, move), h('td', {class: 'what'}, said([...new Set([entry.by, entry.answerer ?? entry.agent])].filter(Boolean).join(' · '))),
+		h('td', {class: 'wide'}, details ? said(details) : null));
 }
 
 function entryTable(list) {
@@ -229,7 +230,7 @@ export const audit = {
 			pages.show(page.next);
 		});
 
-		replace(root, h('h1', null, 'Audit log'), alert, status, verification.element, filterForm('#/audit', 'Audit log', context, FILTERS), list, pages.element);
+		replace(root, h('h1', null, 'Audit log'), alert, status, verification.element, foldedFilter(values, filterForm('#/audit', 'Audit log', context, FILTERS)), list, pages.element);
 		refresh(false);
 		return {refresh, stop: verification.stop};
 	},
