@@ -37,6 +37,8 @@ export function requestContents(preview) {
 	return contents(preview, 'Request', `${preview.method} ${preview.target}`, preview.source === 'retry' ? 'Taken from an identical retry.' : null);
 }
 
+export const responseContents = (preview) => contents(preview, 'Response', `Status ${preview.status}`);
+
 export function requestPreview(operation, context, heading = 'h3') {
 	const preview = operation.request_preview;
 
@@ -66,7 +68,7 @@ export function storedResponse(operation, context, kept, heading = 'h3', openTit
 		try {
 			const response = await get(`/api/operations/${encodeURIComponent(operation.id)}/response`);
 
-			replace(body, contents(response, 'Response', `Status ${response.status}`));
+			replace(body, responseContents(response));
 			if (!openTitle)
 				body.firstChild.focus();
 		} catch (problem) {

@@ -260,13 +260,14 @@ export function allFacts(operation) {
 	]);
 }
 
-export function responseInput(label) {
+/* With `epoch`, the gateway does not replace a response that another operator has just supplied. */
+export function responseInput(label, epoch) {
 	const input = h('textarea', {rows: 4, name: 'response', required: true, spellcheck: 'false'});
 
 	return {
 		input,
 		element: field(label, input, 'What the upstream would have returned: a JSON body, an HTTP response as curl -i prints it, or an MCP tool result.'),
-		values: () => ({happened: true, response: input.value}),
+		values: () => ({happened: true, response: input.value, epoch}),
 	};
 }
 
@@ -351,7 +352,10 @@ function decisions(operation, context, done) {
 			decisionForm(operation, 'reference', 'Add reference', 'The change is audited and cannot be undone.', done, referenceInput())));
 	if (operation.state === 'completed' && !operation.response?.kept && !operation.erased)
 		made.push(h('details', {class: 'fold'}, h('summary', null, 'Add response…'),
-			decisionForm(operation, 'resolve', 'Add response', 'The change is audited and cannot be undone.', done, responseInput('Response to replay'))));
+			decisionForm(operation, 'resolve', 'Add response', 'Retries get this response instead of 410. The change is audited.', done, responseInput('Response to replay', operation.epoch))));
+	if (operation.response?.supplied && !operation.erased)
+		made.push(h('details', {class: 'fold'}, h('summary', null, 'Replace response…'),
+			decisionForm(operation, 'resolve', 'Replace response', 'Later retries get the new response. A client that has the old one is not told. The change is audited.', done, responseInput('New response'))));
 	if (operation.can_free_key && !operation.refused) /* otherwise it follows the refusals */
 		made.push(freeKey(operation, context, done));
 	return made.length ? h('div', {class: 'decisions'}, made) : null;

@@ -14,13 +14,14 @@ function checkbox(name, label, checked) {
 	return {input, element: h('label', {class: 'check'}, input, label)};
 }
 
+const seenEpoch = (operation) => (operation.needs_operator || !isResolvableJob(operation) ? operation.epoch : undefined);
+
 /* `effect` describes the current input, and `outcome` the operation as the decision left it. */
-function answerForm(card, {label, style, controls, values, effect, outcome}) {
+function answerForm(card, {label, style, evidence, epoch = seenEpoch(card.operation), controls, values, effect, outcome}) {
 	const {operation} = card;
-	const why = h('textarea', {rows: 2, name: 'why', required: true, maxlength: 2000});
+	const why = h('textarea', {rows: 2, name: 'why', required: true, maxlength: 2000}, evidence);
 	const shown = h('p', {class: 'effect', role: 'status'}, effect()), alert = h('p', {class: 'alert', role: 'alert'});
 	const send = h('button', {type: 'submit', class: style}, label);
-	const epoch = operation.needs_operator || !isResolvableJob(operation) ? operation.epoch : undefined;
 
 	async function submit(event) {
 		event.preventDefault();
@@ -31,17 +32,15 @@ function answerForm(card, {label, style, controls, values, effect, outcome}) {
 		}
 		send.disabled = true;
 		try {
-			card.done(outcome(await post(`/api/operations/${encodeURIComponent(operation.id)}/resolve`, {why: why.value.trim(), epoch, ...values()})));
+			card.done(outcome(await post(`/api/operations/${encodeURIComponent(operation.id)}/resolve`, {...values(), why: why.value.trim(), epoch})));
 		} catch (problem) {
 			alert.textContent = problem.message;
 			send.disabled = false;
 		}
 	}
-	return h('form', {class: 'answer-form', onsubmit: submit, onchange: () => { shown.textContent = effect(); }, onkeydown: (event) => {
-		if (event.key === 'Escape')
-			card.close();
-	}}, field('Evidence', why, 'How you checked the outcome. It goes into the audit log.'), controls, shown, alert,
-	h('div', {class: 'buttons'}, send, h('button', {type: 'button', class: 'plain', onclick: () => card.close()}, 'Back')));
+	return h('form', {class: 'answer-form', onsubmit: submit, onchange: () => { shown.textContent = effect(); }},
+		field('Evidence', why, 'How you checked the outcome. It goes into the audit log.'), controls, shown, alert,
+		h('div', {class: 'buttons'}, send, h('button', {type: 'button', class: 'plain', onclick: () => card.close()}, 'Back')));
 }
 
 function afterExecuted({state, response}) {
@@ -71,6 +70,20 @@ export function executedForm(card) {
 	});
 }
 
+/* For a hit of a search at attempt `epoch`. Only `preview` is shown, because `response` is not masked. */
+export function foundForm(card, response, preview, epoch) {
+	return answerForm(card, {
+		label: 'Mark as executed',
+		style: 'primary',
+		evidence: 'A search of the upstream found it.',
+		epoch,
+		controls: preview,
+		values: () => ({happened: true, response}),
+		effect: () => 'The write is never sent again. The client’s retry gets this response.',
+		outcome: afterExecuted,
+	});
+}
+
 function blockedRetry({unique_per: hasBusinessKey}) {
 	return hasBusinessKey ? 'The client’s retry gets 403 until you free its business key.' : 'The client’s retry gets an error.';
 }
@@ -90,13 +103,15 @@ function afterRetryAllowed({state, next_action: next}) {
 	return next?.what === 'retry' && state === 'queued' ? 'It is sent only if its client retries.' : 'The gateway sends it again now. Do not make it another way.';
 }
 
-export function notExecutedForm(card) {
+export function notExecutedForm(card, evidence, epoch) {
 	const {operation} = card;
 	const retry = checkbox('retry', isSentIfNotExecuted(operation) ? 'Allow a retry, which the gateway sends at once' : 'Allow a retry', true);
 
 	return answerForm(card, {
 		label: 'Mark as not executed',
 		style: 'danger',
+		evidence,
+		epoch,
 		controls: retry.element,
 		values: () => ({happened: false, retry: retry.input.checked}),
 		effect: () => (retry.input.checked ? effectOfRetry(operation) : `The write is never sent. ${blockedRetry(operation)}`),

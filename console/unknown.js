@@ -9,6 +9,7 @@ import {businessKey, keyCell} from './keys.js';
 import {STALLED_STATES, TO_RESOLVE, countOf, countStalled, fetchPage, filterForm, foldedFilter, formatted, pager, refresher, table} from './list.js';
 import {allFacts, blocking, hostOf, isResolvableJob, isToolError, keyedTitle, sendingNotice, summaryFields, title, upstreamStatus} from './operations.js';
 import {executedForm, notExecutedForm} from './resolve.js';
+import {isSearchable, maySearch, searchForm} from './upstream_search.js';
 
 const ROWS = 200, CARDS = 25;
 const FILTERS = [['token', 'Idempotency key'], ['business_key', 'Business key'], ['action', 'Action'], ['task', 'Task'], ['account', 'Account']];
@@ -92,7 +93,10 @@ class Card {
 	constructor(operation, context) {
 		this.context = context;
 		this.response = {};
-		this.actions = h('div', {class: 'card-actions'});
+		this.actions = h('div', {class: 'card-actions', onkeydown: (event) => {
+			if (event.key === 'Escape' && this.open)
+				this.close();
+		}});
 		this.element = h('article', {class: 'card unknown', 'data-operation': operation.id});
 		this.box = h('input', {type: 'checkbox', 'aria-label': 'Select ' + operation.id});
 		this.row = h('div', {class: 'selectable'}, context.may('operate') ? this.box : null, this.element);
@@ -117,20 +121,27 @@ class Card {
 	}
 
 	close() {
+		const searchable = isSearchable(this.operation), searches = searchable && maySearch(this.context.session);
+		const hadFocus = this.actions.contains(document.activeElement);
+
 		this.open = false;
 		if (!this.context.may('operate')) {
 			replace(this.actions, h('p', {class: 'quiet'}, 'Your role cannot resolve operations.'));
 			return;
 		}
 		replace(this.actions, h('div', {class: 'buttons'},
+			searches ? h('button', {type: 'button', class: 'primary', onclick: () => this.ask(searchForm)}, 'Search the upstream…') : null,
 			h('button', {type: 'button', onclick: () => this.ask(executedForm)}, 'Mark as executed…'),
-			h('button', {type: 'button', onclick: () => this.ask(notExecutedForm)}, 'Mark as not executed…')));
+			h('button', {type: 'button', onclick: () => this.ask(notExecutedForm)}, 'Mark as not executed…')),
+		searchable && !searches ? h('p', {class: 'hint'}, 'To search the upstream from here, sign in with a link from ', h('code', null, 'counterfoil console'), '.') : null);
+		if (hadFocus)
+			this.actions.querySelector('button').focus();
 	}
 
 	ask(form) {
 		this.open = true;
 		replace(this.actions, form(this));
-		this.actions.querySelector('textarea').focus();
+		this.actions.querySelector('textarea, input').focus();
 	}
 
 	done(text) {

@@ -6,7 +6,7 @@ import pytest
 
 from contract.states import STATES, reach, settings
 from harness.gate import Gate
-from harness.upstream import Upstream
+from harness.upstream import Upstream, answer
 
 from page import Page
 
@@ -20,11 +20,11 @@ def gate(upstream: Upstream, tmp_path: pathlib.Path) -> Iterator[Gate]:
     running.stop()
 
 
-def begin(page: Page, id: str, answer: str) -> None:
+def begin(page: Page, id: str, button: str) -> None:
     page.use_link()
     page.open(f'unknown/{id}')
     page.wait_text('All unknown outcomes')
-    page.press(answer + '…')
+    page.press(button + '…')
     page.write('textarea[name=why]', 'looked it up')
 
 
@@ -92,7 +92,7 @@ def test_bulk_answer_says_what_retries_get(page: Page, gate: Gate, upstream: Ups
         assert effect in page.text_of('.effect')
 
 
-def test_half_typed_response_survives_a_retry(page: Page, gate: Gate, upstream: Upstream) -> None:
+def test_half_typed_response_survives_a_retry_and_is_replaced(page: Page, gate: Gate, upstream: Upstream) -> None:
     shop, first = reach(gate, upstream, 1, STATES['lost'])
     gate.operator(f'/api/operations/{first.operation}/resolve', 'POST', {'happened': True, 'why': 'seen'})
     page.use_link()
@@ -103,7 +103,40 @@ def test_half_typed_response_survives_a_retry(page: Page, gate: Gate, upstream: 
     assert shop.send(key='key-1').status == 410
     page.wait_text('A retry was refused')
     page.write('textarea[name=response]', RESPONSE[8:])
-    page.write('input[name=why]', 'statement')
+    page.write('details[open] input[name=why]', 'statement')
     page.press('Add response')
     page.wait_text('added the response; statement')
     assert shop.send(key='key-1').json() == {'id': 'found-1'}
+
+    page.click(lambda: next((e for e in page.all('summary') if e.text == 'Replace response…'), None), 'the form')
+    page.write('textarea[name=response]', '{"id": "found-2"}')
+    page.write('details[open] input[name=why]', 'a typo')
+    page.press('Replace response')
+    page.wait_text('replaced the response; a typo')
+    assert shop.send(key='key-1').json() == {'id': 'found-2'}
+
+
+def test_search_that_decides_nothing(page: Page, gate: Gate, upstream: Upstream) -> None:
+    shop, first = reach(gate, upstream, 1, STATES['lost'])
+    hits = b'[{"id": "<img src=x>", "password": "hunter2hunter2"}]'
+    upstream.plan('/find', answer(500, works=False),
+                  answer(200, [('Content-Type', 'application/json')], hits, works=False))
+    page.use_link()
+    page.press('Search the upstream…')
+    for search, shown in (('/find?q={nothing}', 'no single value for {nothing}'), ('/find', 'GET /find failed'),
+                          ('/find', '<img src=x>')):
+        page.wait_for('input[name=search]').clear()
+        page.write('input[name=search]', search + '\n')
+        page.wait_text(shown)
+        assert 'Mark as not executed…' not in page.buttons()
+    page.press('Use this result…')
+    page.wait_text('The client’s retry gets this response.')
+    assert 'hunter2' not in page.driver.page_source and not page.all('main img')
+    assert shop.show(first)['state'] == 'unknown'
+
+
+def test_api_key_is_told_how_to_search(page: Page, gate: Gate, upstream: Upstream) -> None:
+    reach(gate, upstream, 1, STATES['lost'])
+    page.sign_in(gate.key('ops', 'ann', 'operator', all_accounts=True)['key'])
+    page.wait_text('To search the upstream from here, sign in with a link from counterfoil console.')
+    assert 'Search the upstream…' not in page.buttons()

@@ -72,7 +72,8 @@ def test_long_key_breaks_between_words(page: Page, gate: Gate, separator: str) -
     pay(gate, invoice)
     page.use_link()
     page.wait_for('td .key')
-    assert [[part.rstrip(separator) for part in key] for key in page.driver.execute_script(PARTS)] == [INVOICE.split('-')]
+    [parts] = page.driver.execute_script(PARTS)
+    assert [part.rstrip(separator) for part in parts] == INVOICE.split('-')
 
 
 def test_card_under_its_own_heading_has_no_list_of_fields(page: Page, gate: Gate, upstream: Upstream) -> None:

@@ -1,0 +1,93 @@
+"""An operator finishes three unknown writes to json-server in the console, with only what its pages offer."""
+import json
+import os
+import pathlib
+from typing import Callable, Iterator
+
+import pytest
+from selenium.webdriver.common.keys import Keys
+
+from harness.client import Response
+from harness.gate import BINARY, Gate
+from harness.rules import ruled
+from harness.upstream import Exchange, Upstream
+from newcomer.steps import Newcomer
+from newcomer.test_searches import BIN, Program
+from page import Page, start_browser
+
+JSON = [('Content-Type', 'application/json')]
+FILES = {'idempotency-key': {'actions': {}, 'undeclared': 'keyed'},
+         'business-key': {'actions': {'orders': {'route': 'POST /orders', 'unique': {'by': ['ref']}}}}}
+
+
+@pytest.fixture
+def shop(user: Newcomer, upstream: Upstream) -> Iterator[Program]:
+    """`upstream` relays to it. It loses the first response of orders A and B, and the first request of C."""
+    faults = {'A': 'response', 'B': 'response', 'C': 'request'}
+
+    def relay(exchange: Exchange) -> None:
+        request = exchange.request
+        lost = faults.pop(json.loads(request.body)['ref'], None) if request.method == 'POST' else None
+        if lost != 'request':
+            response = server.request(request.method, request.target, JSON, request.body or None)
+        if lost:
+            exchange.close()
+        else:
+            exchange.answer(response.status, JSON, response.body)
+
+    (user.home / 'db.json').write_text('{"orders": [{"id": 1, "ref": "earlier", "qty": 2}]}')
+    with Program(user, BIN / 'json-server', '--host', '127.0.0.1', '--port', '{port}', 'db.json') as server:
+        upstream.default = relay
+        yield server
+
+
+@pytest.fixture(params=FILES)
+def page(request: pytest.FixtureRequest, start_gateway: Callable[[str], Gate], upstream: Upstream,
+         tmp_path: pathlib.Path) -> Iterator[Page]:
+    gateway = start_gateway(ruled(upstream, **FILES[request.param]))
+    artefacts = pathlib.Path(os.environ.get('COUNTERFOIL_ARTEFACTS') or BINARY.parent / 'artefacts')
+    artefacts.mkdir(parents=True, exist_ok=True)
+    driver = start_browser(tmp_path / 'chromium')
+    try:
+        shown = Page(driver, gateway, artefacts)
+        yield shown
+        shown.check_console()
+    finally:
+        driver.quit()
+
+
+def test_three_jobs_finish_once_each(page: Page, shop: Program) -> None:
+    def job(ref: str) -> Response:
+        return page.gate.post('/orders', f'job-{ref}', json={'ref': ref, 'qty': 2})
+
+    def search(id: str, addition: str = '') -> None:
+        page.press('Search the upstream…', id)
+        page.write('input[name=search]', Keys.END + addition + '\n')
+
+    ids = {ref: job(ref).operation for ref in 'ABC'}
+    page.use_link()
+    page.wait_text('3 need you')
+
+    search(ids['A'])  # as offered, it lists all orders
+    page.wait_text('GET /orders found 1 possible result')
+    page.wait_text('2 results cannot be used')
+    page.shot('upstream-search')
+    page.press('Use this result…', ids['A'])
+    page.press('Mark as executed', ids['A'])
+    page.wait_no_text('Evidence')
+
+    search(ids['B'], '?ref={ref}')
+    page.press('Use this result…', ids['B'])
+    page.press('Mark as executed', ids['B'])
+    page.wait_no_text('Evidence')
+
+    search(ids['C'])  # it remembers the last one
+    page.wait_text('GET /orders?ref=C found nothing')
+    assert page.gate.operator(f'/api/operations/{ids["C"]}').json()['state'] == 'unknown'
+    page.press('Mark as not executed…', ids['C'])
+    page.press('Mark as not executed', ids['C'])
+    page.wait_text('It is sent only if its client retries')
+
+    results = [job(ref).json() for ref in 'ABC' * 2]
+    orders = shop.request('GET', '/orders').json()[1:]
+    assert results == orders * 2 and [order['ref'] for order in orders] == ['A', 'B', 'C']
