@@ -6,7 +6,7 @@ from typing import Iterator
 import pytest
 
 from contract.finishing import LOST, Shop
-from contract.states import NO_WAIT, STATES, approve, reach, settings
+from contract.states import NO_WAIT, STATES, approve, hold, reach, settings  # noqa: F401
 from harness.gate import Gate
 from harness.upstream import Upstream
 from harness.waiting import eventually

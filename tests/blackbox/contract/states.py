@@ -1,12 +1,14 @@
 """A write in each state, and what happens next to it. No state changes while a test looks at it."""
 import dataclasses
 import json
-from typing import Any, Callable
+from typing import Any, Callable, Iterator
+
+import pytest
 
 from harness.client import Response
 from harness.gate import Gate
 from harness.people import Person
-from harness.upstream import Upstream, answer
+from harness.upstream import Hold, Upstream, answer
 
 from .finishing import LOST, PROBE, Shop, file
 
@@ -29,6 +31,15 @@ ACTIONS = {name: {'probe': None} | rules for name, rules in {
 }.items()}
 LATER = {'status': 500, 'headers': [('Retry-After', '600')]}
 NO_WAIT = [('Prefer', 'wait=0')]
+HELD = {'status': 201}
+
+
+@pytest.fixture(autouse=True)
+def hold() -> Iterator[None]:
+    """The upstream answers HELD when the test has ended."""
+    HELD['hold'] = Hold()
+    yield
+    HELD['hold'].release()
 
 
 def settings(upstream: Upstream) -> str:
@@ -76,6 +87,8 @@ STATES = {
     'unapproved': State('approved', None, 'awaiting_approval', 'approve', 'wait'),
     'denied': State('approved', None, 'cancelled', None, 'human', then=(deny,)),
     'queued': State('outbox', 429, 'queued', 'send', 'wait', will_send=True),
+    'in-flight': State('outbox', HELD, 'running', 'await_response', 'wait', will_send=True,
+                       then=(lambda shop, first: HELD['hold'].wait_entered(),)),
     'queued-after-401': State('outbox', 401, 'queued', 'send', 'same_key', will_send=True, needs_operator=True),
     'failed-unheard': State('outbox', 402, 'failed', 'decide', 'new_key', needs_operator=True),
     'job': State('job', {'status': 202, 'works': False, 'headers': [('Location', '/job')]}, 'running', 'poll', 'wait',

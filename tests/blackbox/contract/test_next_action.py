@@ -19,7 +19,7 @@ from harness.upstream import Upstream
 from harness.waiting import eventually
 
 from .finishing import Shop
-from .states import NO_WAIT, STATES, reach, settings
+from .states import NO_WAIT, STATES, hold, reach, settings  # noqa: F401
 
 ACTORS = {None: None, 'retry': 'client', 'approve': 'approver', 'decide': 'operator'}
 PROXY = f'127.0.0.1:{reserve()}'
@@ -63,7 +63,8 @@ def test_views_agree(gate: Gate, upstream: Upstream, number: int, name: str) -> 
     if wanted.needs_operator:
         texts.append(op(gate, 'list', '--needs-operator', '--token', token).stderr)
     for text in (' '.join(each.split()) for each in texts):
-        assert ('gateway will send it' in text) == (wanted.will_send and 'stalled_by' not in operators[0])
+        assert ('gateway will send it' in text) == (
+            wanted.will_send and wanted.state != 'running' and 'stalled_by' not in operators[0])
         assert ('the gateway sends it at once' in text) == (wanted.if_not_executed == 'send' and not wanted.will_send)
         assert set(re.findall(f'counterfoil (?:op )?([a-z]+) {id}', text)) == set(operators[0].get('remedies', ()))
 
