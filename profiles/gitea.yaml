@@ -1,5 +1,9 @@
 # gitea: Gitea issues, comments, pull requests, reviews and releases (needs the server's URL)
 # Hosts: gitea.com
+# Optional: /additions /deletions /changed_files
+#
+# The API may omit those three counts of a pull request (modules/structs/pull.go). Its list always
+# does, so a recovered response lacks them.
 
 upstreams:
   default:

@@ -45,6 +45,12 @@ struct str profile_baseline_digest(struct str profile, struct str action);
  */
 struct str profile_target_fields(struct str name);
 
+/* The members that the API may omit from a response, on its `# Optional:` line; or empty. */
+struct str profile_optional_members(struct str name);
+
+/* Whether it resends writes with an idempotency key, which only the real API deduplicates. */
+bool profile_resends(const struct profile *profile);
+
 /* The host of its default URL; empty if the user has to give a URL. */
 struct str profile_host(const struct profile *profile);
 

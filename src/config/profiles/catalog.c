@@ -122,6 +122,19 @@ struct str profile_target_fields(struct str name)
 					    : STR("");
 }
 
+struct str profile_optional_members(struct str name)
+{
+	struct profile profile;
+
+	return profile_find(name, &profile) ? line_after(profile.text.at, "\n# Optional: ")
+					    : STR("");
+}
+
+bool profile_resends(const struct profile *profile)
+{
+	return str_contains(profile->text, STR("downstream_key"));
+}
+
 struct str profile_host(const struct profile *profile)
 {
 	struct str url = line_after(profile->text.at, "\n    url: https://");

@@ -6,6 +6,7 @@
  */
 #include "drill/command/recovered.h"
 
+#include "config/profiles.h"
 #include "core/rules/evidence.h"
 #include "core/rules/reshape.h"
 #include "core/rules/response.h"
@@ -20,6 +21,7 @@ struct comparison {
 	size_t missing, wrong;
 	const struct json_value *template, *answer; /* found.body, and the search's response */
 	const struct json_value *real, *got;	    /* the whole responses */
+	struct str optional; /* pointers that the API may omit, with spaces between them */
 	struct arena *mem;
 };
 
@@ -36,6 +38,17 @@ static void add_missing(struct comparison *it, struct str name)
 		buf_printf(&it->out, "%s %.*s", lead, STR_ARG(str_cut(name, NAME_SHOWN)));
 }
 
+static bool is_optional(const struct comparison *it)
+{
+	struct str rest = it->optional, pointer;
+
+	while (rest.len && str_split(&rest, ' ', &pointer)) {
+		if (str_equal(pointer, buf_str(&it->pointer)))
+			return true;
+	}
+	return false;
+}
+
 static bool has_value(const struct json_value *value)
 {
 	return response_is_set(value) || value->type == JSON_FALSE;
@@ -49,6 +62,8 @@ static void compare_members(struct comparison *it, const struct json_value *real
 	bool is_list = real->type == JSON_ARRAY;
 	size_t len = it->pointer.len;
 
+	if (!got && is_optional(it))
+		return;
 	if (!is_object && (!got || (has_value(real) &&
 				    (!has_value(got) || is_list != (got->type == JSON_ARRAY))))) {
 		add_missing(it, len	  ? buf_str(&it->pointer)
@@ -189,6 +204,7 @@ struct str recovered_compare(const struct trace *trace, struct arena *mem, bool 
 	buf_init(&it.out, TEXT_MAX);
 	buf_init(&it.pointer, TEXT_MAX);
 	it.mem = &scratch;
+	it.optional = profile_optional_members(write->request.profile);
 	it.template = response_json(STR(""), probe->found_body, &scratch, NULL);
 	it.answer = response_json(STR(""), probe->search_response, &scratch, NULL);
 	if (write->request.kind == TRACED_TOOL)
