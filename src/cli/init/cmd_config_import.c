@@ -5,6 +5,7 @@
 #include "cli/init/init_rule.h"
 #include "cli/serve/version_options.h"
 #include "config/openapi/import.h"
+#include "config/settings/values.h"
 #include "core/text.h"
 
 enum { IMPORT_VERSION, IMPORT_PROTECT, IMPORT_TAG, IMPORT_PATH };
@@ -28,10 +29,25 @@ static size_t list_values(const struct command_call *call, size_t option, const 
 	return count;
 }
 
+/* Moves `end` back over each `per task`, `for DURATION` and `hold DURATION` before it. */
+static size_t skip_clauses_before(struct str rule, size_t end)
+{
+	for (size_t i = end; i-- > 0;) {
+		struct str clause = str_from_index(str_cut(rule, end), i);
+		bool is_timed =
+			(str_starts_with(clause, STR(" for ")) ||
+			 str_starts_with(clause, STR(" hold "))) &&
+			value_duration(str_after(str_trim(clause), STR(" ")), &(int64_t){0});
+
+		end = is_timed || str_equal(clause, STR(" per task")) ? i : end;
+	}
+	return end;
+}
+
 /* An operationId may have spaces, so it reaches to the rule's last `by`, or else its last `per`. */
 static struct str escape_operation(struct str rule, struct arena *mem)
 {
-	size_t by = 0, per = 0;
+	size_t by = 0, per = 0, end;
 	struct str name, word, escaped = STR("");
 
 	if (!str_starts_with(rule, STR(PATTERN_OPERATION)))
@@ -40,14 +56,15 @@ static struct str escape_operation(struct str rule, struct arena *mem)
 		by = str_starts_with(str_from_index(rule, i), STR(" by ")) ? i : by;
 		per = str_starts_with(str_from_index(rule, i), STR(" per ")) ? i : per;
 	}
-	name = str_trim(str_after(str_cut(rule, by ? by : per), STR(":")));
+	end = skip_clauses_before(rule, by ? by : per);
+	name = str_trim(str_after(str_cut(rule, end), STR(":")));
 	if (!name.len)
 		return rule;
 	while (str_split(&name, ' ', &word))
 		escaped = arena_printf(mem, "%.*s%.*s%s", STR_ARG(escaped), STR_ARG(word),
 				       name.at ? "%20" : "");
 	return arena_printf(mem, PATTERN_OPERATION "%.*s%.*s", STR_ARG(escaped),
-			    STR_ARG(str_from_index(rule, by ? by : per)));
+			    STR_ARG(str_from_index(rule, end)));
 }
 
 /* False after a message. */

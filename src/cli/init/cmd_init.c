@@ -346,6 +346,8 @@ static int discover(const struct command_call *call, const char *file, const cha
 	if (trace->status)
 		command_message("the command %s, so it may have other writes too",
 				trace->ending.at);
+	if (!trace->failure.len)
+		init_profile_offer(&choices, trace);
 	if (trace->failure.len || !init_choices_list(&choices)) {
 		command_message("no file was written");
 		if (choices.all.notes.is_collecting)
@@ -359,6 +361,8 @@ static int discover(const struct command_call *call, const char *file, const cha
 	status = is_complete ? init_output_save(file, &text) : save_draft(file, &text);
 	if (status == EXIT_DONE) {
 		print_result(&choices.all, folder, mem);
+		fflush(stdout);
+		command_message_lines(choices.offers);
 		print_drills(&choices.all, buf_str(&text), call->program);
 	} else if (choices.all.notes.is_collecting) {
 		init_screen_print(&choices.all);
@@ -412,9 +416,9 @@ const struct command command_init = {
 		"    --search 'GET /v1/payments?invoice_id={invoice_id}' -- ./agent\n\n"
 		"A RULE is 'PATTERN [by FIELD,...] [per task] [for DURATION]', and needs by or\n"
 		"per task. These form the business key. For a write without an ID, it is\n"
-		"'PATTERN per content [for DURATION] [hold DURATION]'. A PATTERN is a route such\n"
-		"as 'POST /orders/*/refunds', tool:NAME for an MCP tool, or op:NAME for a\n"
-		"GraphQL, AWS or JSON-RPC operation.\n\n"
+		"'PATTERN per content [for DURATION] [hold DURATION]'. Those parts can come in\n"
+		"any order. A PATTERN is a route such as 'POST /orders/*/refunds', tool:NAME for\n"
+		"an MCP tool, or op:NAME for a GraphQL, AWS or JSON-RPC operation.\n\n"
 		"A write with an unknown outcome waits for an operator. With --search and\n"
 		"--finish, the gateway makes it once instead. With hold, a retry after that time\n"
 		"is sent, and may repeat it.\n\n"

@@ -53,6 +53,14 @@ struct str init_choices_marker(const void *owner, const struct traced_request *r
 	return answer ? answer->rule.search.marker : STR("");
 }
 
+bool init_choices_has_recovery(const struct init_choices *choices,
+			       const struct traced_request *request)
+{
+	const struct init_answer *answer = find_answer(choices, request, choices->mem);
+
+	return answer && (init_rule_has_recovery(&answer->rule) || answer->rule.search.marker.len);
+}
+
 /* Where the user's pattern has * or {name} for one segment, the route has a parameter. */
 static struct str apply_glob(struct str route, struct str glob, struct arena *mem)
 {
@@ -248,8 +256,7 @@ static bool check_key(const struct init_choices *choices, struct init_write *wri
 static const char *read_typed_key(const struct init_choices *choices, struct init_write *write,
 				  struct str key)
 {
-	bool needs_by =
-		key.len && !str_starts_with(key, STR("per ")) && !str_starts_with(key, STR("by "));
+	bool needs_by = key.len && !init_rule_starts_with_keyword(key);
 	struct str text = arena_printf(choices->mem, "%s %s%.*s",
 				       write->request->kind == TRACED_TOOL ? "tool:*" : "POST /",
 				       needs_by ? "by " : "", STR_ARG(key));
@@ -307,7 +314,7 @@ static bool ask_names(struct init_choices *choices, struct init_write *write)
 	return true;
 }
 
-static void print_heading(const struct init_write *write)
+void init_print_heading(const struct init_write *write)
 {
 	fputc('\n', stderr);
 	terminal_print(stderr, write->route);
@@ -323,7 +330,7 @@ static bool ask_choice(struct init_choices *choices, struct init_write *write)
 	size_t count = sizeof(words) / sizeof(words[0]), i = count;
 	char line[INIT_LINE_SIZE];
 
-	print_heading(write);
+	init_print_heading(write);
 	while (i == count) {
 		if (!init_ask("Must it happen only (o)nce, is a repeat (h)armless, does it only "
 			      "(r)ead,\n  or (s)kip it? [s]",
@@ -339,17 +346,14 @@ static bool ask_choice(struct init_choices *choices, struct init_write *write)
 				  (write->choice != MARKED_NAMED || ask_key(choices, write)));
 }
 
-/* The search is asked for last, when there is a file to try it with. */
-static void ask_options(struct init_write *write, bool has_heading, struct arena *mem)
+/* A memo is what tells two writes without an ID apart. */
+static void ask_may_differ(struct init_write *write, bool has_heading, struct arena *mem)
 {
+	if (write->rule.may_differ.len || write->rule.named.unique.is_per_content)
+		return;
 	if (!has_heading)
-		print_heading(write);
-	/* A memo is what tells two writes without an ID apart. */
-	if (!write->rule.may_differ.len && !write->rule.named.unique.is_per_content)
-		init_rule_ask(&write->rule, INIT_MAY_DIFFER, mem);
-	if (!write->rule.downstream_key.len && !write->request->key && !write->rule.hold.len &&
-	    !write->rule.finish.len && write->request->kind != TRACED_TOOL)
-		init_rule_ask(&write->rule, INIT_DOWNSTREAM_KEY, mem);
+		init_print_heading(write);
+	init_rule_ask(&write->rule, INIT_MAY_DIFFER, mem);
 }
 
 static void list_accepted(const struct init_choices *choices, struct init_write *write,
@@ -409,7 +413,7 @@ bool init_choices_complete(struct init_choices *choices)
 			list_accepted(choices, write, true);
 		/* A rule with a search is taken as complete, so that the result fits a screen. */
 		if (may_ask && write->choice == MARKED_NAMED && !write->rule.search.settings.len) {
-			ask_options(write, is_open, choices->mem);
+			ask_may_differ(write, is_open, choices->mem);
 			has_asked = true;
 		}
 		if (write->choice > MARKED_NAMED && write->request->action.len) {
@@ -420,6 +424,8 @@ bool init_choices_complete(struct init_choices *choices)
 			report_undeclared(choices, write);
 		init_fields_check(choices, write);
 	}
+	if (may_ask)
+		init_recovery_ask(&choices->all, choices->mem);
 	choices->all.notes.is_collecting &= !has_asked; /* the next answer depends on this advice */
 	init_token_advise(&choices->all);
 	choices->all.notes.is_collecting = is_collecting;

@@ -15,6 +15,7 @@ struct init_choices {
 	} answers[COMMAND_VALUES_MAX];
 	size_t answer_count;
 	bool has_hosts, has_profiles;
+	struct str offers; /* a line for each profile that it could not ask about */
 
 	struct init_writes all;
 	struct init_write **write_of; /* for each event of the trace; or NULL */
@@ -23,6 +24,14 @@ struct init_choices {
 /* For trace.marker_of; `owner` is the choices, which it only reads. */
 struct str init_choices_marker(const void *owner, const struct traced_request *request,
 			       struct arena *mem);
+
+/* Whether the options give this request a search, a marker, an upstream idempotency key or a hold.
+ */
+bool init_choices_has_recovery(const struct init_choices *choices,
+			       const struct traced_request *request);
+
+/* init_profile.c: if the user accepts a profile, the trace becomes that of a run with it. */
+void init_profile_offer(struct init_choices *choices, struct trace *trace);
 
 /* In this order. False after a message. Incomplete choices can still be written as a draft. */
 bool init_choices_list(struct init_choices *choices);

@@ -213,8 +213,8 @@ static void write_recovery(struct draft *draft, const struct entry *entry)
 	struct init_rule *rule = &write.rule;
 	bool needs_probe = !write.request->has_probe && !write.request->key &&
 			   !rule->downstream_key.len && !rule->hold.len;
-	bool may_ask = needs_probe && draft->all->may_ask && write.accepted_count &&
-		       (rule->search.marker.len || !rule_allows_equal_writes(&rule->named.unique));
+	bool may_ask = needs_probe && draft->all->may_ask && init_recovery_can_search(&write) &&
+		       (write.asks_search || rule->search.settings.len || rule->finish.len);
 	struct searched_writes writes = {draft->all->trace,
 					 write.accepted,
 					 write.accepted_count,
@@ -238,12 +238,14 @@ static void write_recovery(struct draft *draft, const struct entry *entry)
 	buf_append_str(draft->out, lines);
 	if (proof)
 		entry->write->recovery = proof == SEARCH_PROVED_BOTH ? "probe" : "found only";
+	if (write.wants_finish && (proof == SEARCH_PROVED_BOTH || write.request->has_probe))
+		rule->finish = STR(INIT_FINISH_SUGGESTED);
 	if (rule->finish.len &&
 	    init_recovery_write_finish(draft->all, &write, proof, draft->mem, draft->out)) {
 		entry->write->recovery = "finish";
 		return;
 	}
-	draft->lacks_finish |= rule->finish.len > 0;
+	draft->lacks_finish |= rule->finish.len && !write.wants_finish;
 	if (needs_probe && !(rule->finish.len && proof == SEARCH_PROVED_BOTH))
 		init_recovery_advise(&write, proof, draft->mem);
 }

@@ -5,6 +5,8 @@
 #include "cli/init/init_rule.h"
 #include "drill/command/routes.h"
 
+#define INIT_FINISH_SUGGESTED "10m"
+
 struct init_notes {
 	struct arena *mem;
 	struct init_note *first;
@@ -20,6 +22,8 @@ struct init_write {
 	struct init_rule rule;
 	const struct traced_request **accepted; /* with MARKED_NAMED */
 	size_t accepted_count;
+	bool asks_search;  /* when there is a file to try it with */
+	bool wants_finish; /* if it can have that, unlike with --finish */
 	struct init_notes *notes;
 	int number;	      /* in the table */
 	const char *recovery; /* for the table, if its search or `finish` decides that; or NULL */
@@ -56,7 +60,16 @@ void init_screen_print(const struct init_writes *all);
 /* Prints the lines below a caveat. Each is cut to one row, unless it has options to paste. */
 void init_print_details(struct str lines, struct arena *mem);
 
-/* init_recovery.c. The first appends to a file that ends with the action. False after a message. */
+/* init_choices.c: the line above a write's questions. */
+void init_print_heading(const struct init_write *write);
+
+/* init_recovery.c: one question, for all the writes whose options leave their recovery open. */
+void init_recovery_ask(struct init_writes *all, struct arena *mem);
+
+/* Whether `init` could test a search for it. */
+bool init_recovery_can_search(const struct init_write *write);
+
+/* The first appends to a file that ends with the action. False after a message. */
 bool init_recovery_write_finish(const struct init_writes *all, const struct init_write *write,
 				enum search_proof proof, struct arena *mem, struct buf *out);
 void init_recovery_advise(const struct init_write *write, enum search_proof proof,

@@ -11,7 +11,7 @@
 
 #include <sys/param.h>
 
-#define SUGGESTED   "10m"
+#define SUGGESTED   INIT_FINISH_SUGGESTED
 #define TRY_ANOTHER "keep this rule, or try another --search (docs/reference/search.md)"
 #define ADD_FINISH                                                                                 \
 	"a missing write is made only if its client retries. Unless a late one can do harm, add "  \
@@ -145,4 +145,87 @@ void init_recovery_advise(const struct init_write *write, enum search_proof proo
 		init_note(write, "if losing it is worse than repeating it, use `hold 0s` instead",
 			  arena_printf(mem, "--protect %s",
 				       SHELL_WORD(rule_of(write, " hold 0s", mem))));
+}
+
+bool init_recovery_can_search(const struct init_write *write)
+{
+	return write->accepted_count && (write->rule.search.marker.len ||
+					 !rule_allows_equal_writes(&write->rule.named.unique));
+}
+
+enum way { WAY_SEARCH, WAY_FINISH, WAY_KEY, WAY_REPEAT, WAY_OPERATOR, WAYS };
+
+static const struct {
+	const char *name, *effect;
+} ways[WAYS] = {
+	{"search", "look for it, and send its retry if it is missing"},
+	{"finish", "the same, and send it even without a retry, for " SUGGESTED},
+	{"key", "resend it with an idempotency key that the API honours"},
+	{"repeat", "send the retry of a `per content` write, which may repeat it"},
+	{"operator", "hold its retries until a person decides"},
+};
+
+static bool is_possible(enum way way, const struct init_write *write)
+{
+	bool has_probe = write->request->has_probe, is_tool = write->request->kind == TRACED_TOOL;
+
+	if (!write->count || write->choice != MARKED_NAMED || write->request->key ||
+	    write->rule.finish.len || init_rule_has_recovery(&write->rule))
+		return false;
+	if (way == WAY_SEARCH || way == WAY_FINISH)
+		return (has_probe || init_recovery_can_search(write)) &&
+		       (way == WAY_SEARCH || (!is_tool && has_long_period(write)));
+	if (way == WAY_REPEAT)
+		return !has_probe && write->rule.named.unique.is_per_content;
+	return !has_probe && (way == WAY_OPERATOR || !is_tool);
+}
+
+/* Enter takes a way that never sends more than a client asks for. */
+static enum way ask_way(const bool is_offered[WAYS], struct arena *mem)
+{
+	enum way usual = is_offered[WAY_SEARCH] ? WAY_SEARCH : WAY_OPERATOR;
+	char line[INIT_LINE_SIZE];
+
+	if (!is_offered[WAY_FINISH] && !is_offered[WAY_KEY] && !is_offered[WAY_REPEAT])
+		return usual;
+	fputs("\nHow should the gateway recover a write whose outcome is unknown?\n", stderr);
+	for (enum way way = 0; way < WAYS; way++) {
+		if (is_offered[way])
+			fprintf(stderr, "  (%c)%-9s%s\n", ways[way].name[0], ways[way].name + 1,
+				ways[way].effect);
+	}
+	while (init_ask(arena_printf(mem, "Which one? [%c]", ways[usual].name[0]).at, line) &&
+	       str_trim(str_from(line)).len) {
+		for (enum way way = 0; way < WAYS; way++) {
+			if (is_offered[way] && str_starts_with_nocase(str_from(ways[way].name),
+								      str_trim(str_from(line))))
+				return way;
+		}
+	}
+	return usual;
+}
+
+void init_recovery_ask(struct init_writes *all, struct arena *mem)
+{
+	struct init_write *end = all->writes + all->count;
+	bool is_offered[WAYS] = {0};
+	enum way way;
+
+	for (const struct init_write *write = all->writes; write < end; write++) {
+		for (way = 0; way < WAYS; way++)
+			is_offered[way] |= is_possible(way, write);
+	}
+	way = ask_way(is_offered, mem);
+	for (struct init_write *write = all->writes; write < end; write++) {
+		write->asks_search = way <= WAY_FINISH && is_possible(WAY_SEARCH, write);
+		if (!is_possible(way, write))
+			continue;
+		write->wants_finish = way == WAY_FINISH;
+		if (way == WAY_REPEAT)
+			write->rule.hold = STR("0s");
+		if (way == WAY_KEY) {
+			init_print_heading(write);
+			init_rule_ask(&write->rule, INIT_DOWNSTREAM_KEY, mem);
+		}
+	}
 }

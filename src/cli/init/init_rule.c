@@ -20,26 +20,72 @@ static struct str take_duration(struct str *text)
 	return duration;
 }
 
-/* Removes " hold DURATION" from the end, or from before " for". NULL, or what is wrong. */
-static const char *take_hold(struct init_rule *rule, struct str *text, struct arena *mem)
-{
-	struct str padded = arena_printf(mem, "%.*s ", STR_ARG(*text));
-	struct str before = str_cut(padded, str_index(padded, STR(" hold ")));
-	struct str rest = str_trim(str_after(padded, STR(" hold ")));
+enum clause { CLAUSE_PATTERN, CLAUSE_BY, CLAUSE_PER, CLAUSE_FOR, CLAUSE_HOLD, CLAUSES };
 
-	if (before.len == padded.len)
-		return NULL;
-	/* Elsewhere, it may be the name of a field. */
-	if (!str_contains(before, STR(" per content")))
-		return str_span(rest, "0123456789")
-			       ? "`hold` comes after `per content`, and needs it"
-			       : NULL;
-	rule->hold = str_cut(rest, str_find(rest, ' '));
-	*text = arena_printf(mem, "%.*s%.*s", STR_ARG(before),
-			     STR_ARG(str_from_index(rest, rule->hold.len)));
-	return value_duration(rule->hold, &(int64_t){0})
-		       ? NULL
-		       : "after `hold`, give a duration such as 0s";
+/* CLAUSE_PATTERN for any other word. */
+static enum clause clause_of(struct str word)
+{
+	static const char *const keywords[CLAUSES] = {"", "by", "per", "for", "hold"};
+
+	for (enum clause clause = CLAUSE_BY; clause < CLAUSES; clause++) {
+		if (str_equal(word, str_from(keywords[clause])))
+			return clause;
+	}
+	return CLAUSE_PATTERN;
+}
+
+bool init_rule_starts_with_keyword(struct str text)
+{
+	size_t len = str_find(text, ' ');
+
+	return len < text.len && clause_of(str_cut(text, len)) != CLAUSE_PATTERN;
+}
+
+/* Each text follows its keyword; `at` is NULL if the rule lacks that. NULL, or what is wrong. */
+static const char *split_clauses(struct str text, struct str out[CLAUSES])
+{
+	enum clause current = CLAUSE_PATTERN, next;
+	struct str word;
+
+	while (str_split(&text, ' ', &word)) {
+		struct str *clause = &out[current];
+		/* A field can have a keyword's name. */
+		bool is_field =
+			current == CLAUSE_BY && (!clause->len || str_ends_with(*clause, STR(",")));
+
+		next = is_field ? CLAUSE_PATTERN : clause_of(word);
+		if (next && out[next].at)
+			return "give each of `by`, `per`, `for` and `hold` only once";
+		if (next) {
+			current = next;
+			out[current] = STR("");
+		} else if (word.len) {
+			clause->at = clause->len ? clause->at : word.at;
+			clause->len = (size_t)(word.at + word.len - clause->at);
+		}
+	}
+	return NULL;
+}
+
+static const char *check_clauses(const struct str clauses[CLAUSES])
+{
+	struct str per = clauses[CLAUSE_PER];
+	bool is_per_content = str_equal(per, STR("content"));
+
+	if (clauses[CLAUSE_HOLD].at && !is_per_content)
+		return "`hold` needs `per content`";
+	if (clauses[CLAUSE_HOLD].at && !value_duration(clauses[CLAUSE_HOLD], &(int64_t){0}))
+		return "after `hold`, give a duration such as 0s";
+	if (clauses[CLAUSE_FOR].at && !clauses[CLAUSE_FOR].len)
+		return "after `for`, give a duration such as 10m";
+	if (is_per_content && clauses[CLAUSE_BY].at)
+		return "`per content` already covers every field and any task; use it without `by` "
+		       "and `per task`";
+	if (per.at ? !is_per_content && !str_equal(per, STR("task")) : !clauses[CLAUSE_BY].at)
+		return "it needs `by`, `per task` or `per content`; write PATTERN [by FIELD,...] "
+		       "[per task] [for DURATION], or PATTERN per content [for DURATION] "
+		       "[hold DURATION]";
+	return NULL;
 }
 
 /* A segment such as {owner} matches as * does. */
@@ -63,38 +109,23 @@ static struct str without_names(struct str pattern, struct arena *mem)
 
 static const char *read_protect(struct init_rule *rule, struct str text, struct arena *mem)
 {
-	struct str rest = text, pattern, plain, per;
-	bool is_per_task, is_per_content;
-	const char *wrong = take_hold(rule, &rest, mem);
+	struct str clauses[CLAUSES] = {0}, plain;
+	const char *wrong = split_clauses(text, clauses);
 
+	wrong = wrong ? wrong : check_clauses(clauses);
 	if (wrong)
 		return wrong;
-	rule->duration = take_duration(&rest);
-	if (str_ends_with(rest, STR(" content for")))
-		return "after `for`, give a duration such as 10m";
-	if (str_contains(text, STR(" per content")) &&
-	    (str_contains(text, STR(" by ")) || str_contains(text, STR(" per task"))))
-		return "`per content` already covers every field and any task; use it without `by` "
-		       "and `per task`";
-	per = str_trim(str_after(rest, STR(" per ")));
-	is_per_task = str_equal(per, STR("task"));
-	is_per_content = str_equal(per, STR("content"));
-	rest = str_trim(str_of(rest.at, str_index(rest, STR(" per "))));
-	pattern = str_trim(str_of(rest.at, str_index(rest, STR(" by "))));
-	if (!is_per_task && !is_per_content && (per.len || pattern.len == rest.len))
-		return "it needs `by`, `per task` or `per content`; write PATTERN [by FIELD,...] "
-		       "[per task] [for DURATION], or PATTERN per content [for DURATION] "
-		       "[hold DURATION]";
-	plain = without_names(pattern, mem);
-	if (!plain.at)
-		return TOO_LONG;
-	wrong = named_pattern_read(
-		arena_printf(mem, "%s%.*s", plain.at, STR_ARG(str_from_index(rest, pattern.len))),
-		mem, &rule->named);
+	plain = without_names(clauses[CLAUSE_PATTERN], mem);
+	if (clauses[CLAUSE_BY].at)
+		plain = arena_printf(mem, "%.*s by %.*s", STR_ARG(plain),
+				     STR_ARG(clauses[CLAUSE_BY]));
+	wrong = named_pattern_read(plain, mem, &rule->named);
 	rule->named.text = text;
-	rule->named.unique.is_per_task = is_per_task;
-	rule->named.unique.is_per_content = is_per_content;
-	rule->glob = str_trim(str_after(pattern, STR(" ")));
+	rule->named.unique.is_per_task = str_equal(clauses[CLAUSE_PER], STR("task"));
+	rule->named.unique.is_per_content = str_equal(clauses[CLAUSE_PER], STR("content"));
+	rule->duration = clauses[CLAUSE_FOR];
+	rule->hold = clauses[CLAUSE_HOLD];
+	rule->glob = str_trim(str_after(clauses[CLAUSE_PATTERN], STR(" ")));
 	return wrong;
 }
 

@@ -38,6 +38,14 @@ enum init_part {
 const char *init_rule_read(struct init_rule *rule, enum init_part part, struct str text,
 			   struct arena *mem);
 
+/* Whether the text starts with `by`, `per`, `for` or `hold`, and goes on. */
+bool init_rule_starts_with_keyword(struct str text);
+
+static inline bool init_rule_has_recovery(const struct init_rule *rule)
+{
+	return rule->search.settings.len || rule->downstream_key.len || rule->hold.len;
+}
+
 /* Appends the lines of an action, except its probe and `finish`. `by` starts with `parameters`, as
  * "a, b, ". */
 void init_rule_write(const struct init_rule *rule, struct str parameters, struct arena *mem,

@@ -6,6 +6,7 @@ cli_sources += files(
   'init_file.c',
   'init_outcome.c',
   'init_output.c',
+  'init_profile.c',
   'init_recovery.c',
   'init_rule.c',
   'init_screen.c',

@@ -117,9 +117,14 @@ void run_coverage_write_hosts(struct contacts *contacts, struct buf *out)
 	char text[HOST_TEXT_SIZE];
 
 	pthread_mutex_lock(&contacts->lock);
-	for (size_t i = 0; i < contacts->count && i < HOSTS_SHOWN; i++)
+	for (size_t i = 0; i < contacts->count && i < HOSTS_SHOWN; i++) {
+		struct profile profile;
+
 		buf_printf(out, "%s%s", i ? ", " : "Other hosts contacted, without protection: ",
 			   host_write(&contacts->hosts[i], 0, text));
+		if (profile_for_host(str_from(contacts->hosts[i].name), &profile))
+			buf_printf(out, " (add --profile %.*s=%s)", STR_ARG(profile.name), text);
+	}
 	if (contacts->count > HOSTS_SHOWN)
 		buf_printf(out, " and more");
 	pthread_mutex_unlock(&contacts->lock);

@@ -53,8 +53,7 @@ static bool takes_only_host(const struct profile *profile, const struct run_shar
 	bool is_self_hosted = !profile_host(profile).len;
 
 	return host_count == 1 && !only->profile[0] && !is_profile_of(only, STR("")) &&
-	       (is_self_hosted ||
-		(value_count == 2 && !strstr(profile->text.at, "downstream_key")));
+	       (is_self_hosted || (value_count == 2 && !profile_resends(profile)));
 }
 
 static int apply_profile(const struct command_call *call, const struct profile *profile,

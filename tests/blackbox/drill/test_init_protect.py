@@ -90,8 +90,8 @@ def test_header_may_differ_between_starts(user):
 
 def test_wrong_option_is_rejected_before_the_command(user):
     """Its writes would be real."""
-    rules = ['', ' by', ' for 1d', ' by a for', ' by a for ever', ' per run', ' per task by a', ' by /a/*', ' by a,a',
-             ' by header:Authorization', ' per task for 1d}\nx: {']
+    rules = ['', ' by', ' for 1d', ' by a for', ' by a for ever', ' per run', ' by a per task by b', ' by /a/*',
+             ' by a,a', ' by header:Authorization', ' per task for 1d}\nx: {']
     additions = [('--may-differ', 'invoice'), ('--may-differ', 'a,'), ('--downstream-key', 'A B'), PROTECT,
                  ('--downstream-key', 'Key for x'), ('--search', 'tool:find {}'), ('--only', 'POST /other'),
                  ('--search', 'DELETE /x'), ('--search-command', './missing'), ('--search-command', 'sh "a')]
@@ -113,7 +113,7 @@ def test_terminal_asks_for_every_option(user):
     (user.home / 'find.sh').write_text('''n=$(sed -n 's/.*"INV-\\([12]\\)".*/\\1/p')
         [ $n ] && echo '{"found": true, "response": {"id": '$n', "data": {"made": true}}}' || echo '{"found": false}'
         ''')
-    ran = typed(user, ['repeat', 'Once', '', 'invioce', 'invoice for 9d', 'invoice', 'memo', 'A B', '', 'y', 'find it',
+    ran = typed(user, ['repeat', 'Once', '', 'invioce', 'invoice for 9d', 'invoice', 'memo', 'ask', '', 'y', 'find it',
                        'command:false', 'command:sh find.sh'])
     file = written(user)
     assert ran.returncode == 0 and file['version'] == 2 and file['upstreams']['default']['same_user']
@@ -220,9 +220,9 @@ def test_file_is_deployed_unchanged(user):
 def test_file_in_the_directory_is_named_but_not_loaded(user):
     """This one would not even load."""
     user.file.write_text('[')
-    for arguments, status in (['run'], 0), (['drill'], 2), (['drill', '--strict'], 2):
+    for arguments in ['drill'], ['drill', '--strict']:
         ran = user.run(*arguments, '--', 'true')
-        assert ran.returncode == status and ran.stderr.count('add --config counterfoil.yaml') == 1
+        assert ran.returncode == 2 and ran.stderr.count('add --config counterfoil.yaml') == 1
 
 
 @pytest.mark.slow

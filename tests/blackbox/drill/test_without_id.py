@@ -47,9 +47,9 @@ def test_different_messages_stay_different(user):
 
 def test_wrong_form_is_explained_before_the_command(user):
     for rule, remedy in [('by to per content', 'without `by`'), ('per content by to', 'without `by`'),
-                         ('per task per content', 'without `by`'), ('per content for', 'such as 10m'),
+                         ('per task per content', 'only once'), ('per content for', 'such as 10m'),
                          ('per contents', 'per content [for'), ('per content 10m', 'per content [for'),
-                         ('for 10m per content', 'per content [for'), ('per content for soon', 'duration')]:
+                         ('per content for soon', 'duration')]:
         ran = user.init('--protect', f'{PAY} {rule}')
         assert ran.returncode == 2 and remedy in ran.stderr and user.api.runs == [[]], rule
 

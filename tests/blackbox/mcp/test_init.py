@@ -109,7 +109,7 @@ def test_servers_without_tools_are_named_and_listed(user, clock):
     (['hub/pay by /payee/name'], 1, 'no field `/payee/name`; choose from: id'),
     (['hub/p* by invoice', 'hub/*y for 1h'], 1, 'give hub/pay different keys'),
     (['pay'], 2, 'SERVER/TOOL'),
-    (['hub/pay by invoice hold 1m'], 2, '`hold` comes after `per content`'),
+    (['hub/pay by invoice hold 1m'], 2, '`hold` needs `per content`'),
     (['hub/pay for 1m hold 2m'], 2, 'is longer than')])
 def test_a_wrong_rule_writes_no_file(user, rules, status, error):
     user.add(hub=user.server('hub', PAY, 'archive_task'), gone={'command': '/no/such/server'})

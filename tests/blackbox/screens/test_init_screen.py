@@ -88,10 +88,10 @@ def test_a_search_that_ignores_its_filter_fits(user: FourWrites) -> None:
 
 
 def test_result_follows_the_questions(user: FourWrites) -> None:
-    """Enter answers each."""
-    prompts = ['may differ', 'idempotency key?', 'idempotency key?', *2 * ['may differ', 'idempotency key?'], '[y/N]',
-               *3 * ['Which search']]
-    shown = user.screen(*user.init_arguments(WITHOUT_SEARCHES), answers=[(prompt, '') for prompt in prompts])
+    """The user declines the profile, and Enter answers the rest."""
+    prompts = [*3 * ['may differ'], 'Which one? [s]', '[y/N]', *3 * ['Which search']]
+    shown = user.screen(*user.init_arguments(WITHOUT_SEARCHES),
+                        answers=[('[Y/n]', 'n'), *((prompt, '') for prompt in prompts)])
     assert shown.status == 0 and recoveries(shown) == ['operator'] * 4
     assert any(row.startswith('Wrote ') for row in shown.rows[-ROWS:])
 
