@@ -74,7 +74,7 @@ static const struct command root = {
 		"  counterfoil init --host api.test.example \\\n"
 		"    --protect 'POST /v1/payments by invoice_id' -- ./agent\n"
 		"  counterfoil drill --strict --config counterfoil.yaml -- ./agent\n"
-		"  counterfoil run --config counterfoil.yaml -- ./agent\n"
+		"  counterfoil run -- ./agent\n"
 		"  counterfoil serve --config counterfoil.yaml\n"
 		"  counterfoil op explain INV-77\n\n"
 		"`counterfoil help COMMAND` has details, and `counterfoil --version` the version.\n"

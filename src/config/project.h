@@ -43,4 +43,7 @@ bool settings_file_has_changed(const struct settings *settings, const char *file
 /* A process-wide setting in which `wanted` differs from a background gateway's; or NULL. */
 const char *settings_conflict(const struct settings *running, const struct settings *wanted);
 
+/* Whether an action is `per: task`. */
+bool settings_need_task(const struct settings *settings);
+
 #endif

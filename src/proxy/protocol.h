@@ -62,6 +62,7 @@ struct run_shared {
 	/* The first gateway also appends its configured hosts to the targets. */
 	bool has_attached;
 	bool is_background;
+	bool needs_task;	       /* it has none, and the file has a `per: task` action */
 	struct egress upstream_egress; /* for a nested run, that of the outer one */
 
 	struct run_identity identity; /* the run writes it before its first handover */

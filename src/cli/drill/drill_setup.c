@@ -4,6 +4,7 @@
 #include "cli/data_place.h"
 #include "cli/serve/mcp_config.h"
 #include "config/mcp.h"
+#include "config/project.h"
 #include "config/settings/values.h"
 
 #include <arpa/inet.h>
@@ -28,11 +29,8 @@ static void add_option(struct drill_run *drill, const struct command_option *opt
 
 static bool needs_task(const struct drill_setup *setup)
 {
-	for (size_t i = 0; setup->settings && i < setup->settings->action_count; i++) {
-		if (setup->settings->actions[i].unique.is_per_task)
-			return !command_value(setup->call, "--task");
-	}
-	return false;
+	return setup->settings && settings_need_task(setup->settings) &&
+	       !command_value(setup->call, "--task");
 }
 
 static void add_options(const struct drill_setup *setup, bool has_own_task, struct drill_run *drill)

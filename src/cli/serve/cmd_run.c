@@ -5,6 +5,7 @@
 #include "cli/local_gateway.h"
 #include "cli/serve/mcp_config.h"
 #include "cli/serve/old_commands.h"
+#include "cli/serve/run_file.h"
 #include "cli/serve/run_finish.h"
 #include "cli/serve/run_gateway.h"
 #include "cli/serve/run_options.h"
@@ -35,10 +36,10 @@ enum { EXIT_CANNOT_EXECUTE = 126, EXIT_NOT_FOUND = 127 };
 static const struct command_option options[] = {
 	RUN_RULE_OPTIONS,
 	{"--config", "FILE",
-	 "the file that declares the writes; always name it,\n"
-	 "even if it is ./counterfoil.yaml"},
+	 "the file that declares the writes\n"
+	 "(default: ./counterfoil.yaml, if there is one)"},
 	{"--data", "DIR",
-	 "data directory (default: that of --config,\n"
+	 "data directory (default: that of the file,\n"
 	 "else ~/.local/state/counterfoil/gate)"},
 	{"--gateway", "URL",
 	 "use a central gateway and its file; the only other\n"
@@ -176,8 +177,7 @@ void supervision_report(struct supervision *run)
 	else if (getenv(ATTACH_DRILL_VARIABLE))
 		run_summary_save_gaps(&run->listener);
 	else
-		run_summary_print(&run->listener, &run->wrappers, run->has_unused_file,
-				  run->shown_data);
+		run_summary_print(&run->listener, &run->wrappers, run->shown_data);
 }
 
 void supervision_end(struct supervision *run)
@@ -240,25 +240,6 @@ static int supervise(char *const *command, struct supervision *run, struct child
 	child_exit_like(status);
 }
 
-/* `init` gives its run only hosts, and `serve` applies its own file. */
-static int check_has_file(const struct command_call *call, struct attach_client *attach)
-{
-	const char *data = attach->data ? attach->data : local_user_directory();
-
-	if (call->options[OPTION_CONFIG] ||
-	    (getenv(ATTACH_DRILL_VARIABLE) && !getenv(RUN_CONFIG_VARIABLE)))
-		return EXIT_DONE;
-	if (attach_choose_serve(attach, data))
-		return EXIT_DONE;
-	for (size_t option = 0; option < OPTION_CONFIG; option++) {
-		if (!call->options[option])
-			continue;
-		local_name_unused_file("");
-		return old_command_refuse(call, options[option].name);
-	}
-	return EXIT_DONE;
-}
-
 static int pass_file_on(const char *file)
 {
 	unsetenv(RUN_CONFIG_VARIABLE);
@@ -270,6 +251,7 @@ static int pass_file_on(const char *file)
 static int prepare_local(struct supervision *run, const struct command_call *call)
 {
 	static char configured[MCP_CONFIG_DATA_SIZE];
+	struct chosen_file file = {0};
 	int status = run_gateway_refuse_local(
 		"a local run",
 		"start the command directly, or give this run --gateway and an API key");
@@ -278,14 +260,15 @@ static int prepare_local(struct supervision *run, const struct command_call *cal
 	if (status == EXIT_DONE)
 		status = supervision_read(run, call);
 	if (status == EXIT_DONE)
-		status = check_has_file(call, &run->link.attach);
+		status = run_file_choose(call, &run->link.attach, &file);
 	if (status == EXIT_DONE)
 		status = run_task_inherit(&run->link.attach);
 	if (status == EXIT_DONE)
-		status = mcp_config_prepare(call->command, call->options[OPTION_CONFIG],
-					    &run->link.attach, configured);
-	if (status == EXIT_DONE && !call->options[OPTION_CONFIG])
-		run->has_unused_file = local_name_unused_file("");
+		status =
+			mcp_config_prepare(call->command, file.path, &run->link.attach, configured);
+	if (status == EXIT_DONE && file.has_no_rules && call->options[OPTION_PROFILE])
+		command_message(
+			"no file, so a restart, and writes outside the profile, can repeat");
 	return status == EXIT_DONE ? pass_file_on(run->link.attach.hello.config) : status;
 }
 
@@ -299,6 +282,9 @@ static int attach_and_announce(struct supervision *run)
 
 	if (is_new && !local_has_no_store(data) && realpath(data, path))
 		command_message("created an empty store in %s, which knows no earlier write", path);
+	if (status == EXIT_DONE && run->link.shared->needs_task)
+		command_message(
+			"warning: without a task, `per: task` writes get 422; add --task ID");
 	return status;
 }
 
@@ -330,11 +316,12 @@ const struct command command_run_agent = {
 	.name = "run",
 	.summary = "runs a command and protects its HTTP writes through a proxy",
 	.usage = "[--config FILE] [OPTIONS] -- COMMAND [ARGUMENTS]",
-	.text = "  counterfoil run --config counterfoil.yaml -- ./agent\n\n"
+	.text = "  counterfoil run -- ./agent\n"
+		"  counterfoil run --profile gitea=git.example.com -- ./agent\n\n"
 		"Each write that the file declares is sent once per business key or\n"
 		"idempotency key. A retry gets the stored response. By default, other writes are\n"
-		"only recorded. `counterfoil init` writes such a file. Without --config or\n"
-		"--gateway, a run protects nothing, and only lists the command's hosts.\n\n"
+		"only recorded. `counterfoil init` writes such a file. Without a file, only\n"
+		"--profile protects writes; a run with neither lists the command's hosts.\n\n"
 		"The command must obey HTTPS_PROXY, or run on Node.js, Python or Java. It must\n"
 		"not pin certificates. Only the hosts of the file and options are "
 		"decrypted.\n\n"

@@ -21,7 +21,6 @@ struct supervision {
 	struct live_report live;
 	struct container container;
 	struct task_offer task_offer;
-	bool has_unused_file;	/* the directory has a file that the run does not name */
 	const char *shown_data; /* the --data that the report's commands need; or NULL */
 };
 

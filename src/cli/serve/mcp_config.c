@@ -214,8 +214,7 @@ static int check_last_file(const char *data, const struct attach_hello *last)
 		return EXIT_USAGE;
 	}
 	if (last->config[0])
-		command_message("not using %s, because a file applies only with --config",
-				last->config);
+		command_message("not using %s; to use it, name it in --config", last->config);
 	return EXIT_DONE;
 }
 

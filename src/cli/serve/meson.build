@@ -19,6 +19,7 @@ cli_sources += files(
   'mcp_config.c',
   'old_commands.c',
   'run_coverage.c',
+  'run_file.c',
   'run_finish.c',
   'run_gateway.c',
   'run_summary.c',

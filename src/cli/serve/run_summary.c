@@ -69,7 +69,7 @@ static void print_wrappers(struct run_wrappers *wrappers)
 }
 
 void run_summary_print(struct proxy_listener *listener, struct run_wrappers *wrappers,
-		       bool has_unused_file, const char *data)
+		       const char *data)
 {
 	const struct link *link = listener->link;
 	const struct attach_task *task = &link->attach.hello.task;
@@ -89,14 +89,8 @@ void run_summary_print(struct proxy_listener *listener, struct run_wrappers *wra
 	if (link->shared->counters.requests)
 		print_coverage(listener, has_unmatched);
 	else
-		print_hosts(listener,
-			    link->attach.hello.config[0] || link->shared->target_count ||
-				    has_unused_file,
+		print_hosts(listener, link->attach.hello.config[0] || link->shared->target_count,
 			    buf_str(&brief));
-	if (has_unused_file)
-		line_print(stderr, INDENT,
-			   STR("No rule of ./" LOCAL_FILE
-			       " applied. Next time, pass --config " LOCAL_FILE "."));
 	buf_fini(&brief);
 }
 

@@ -6,12 +6,11 @@
 #include "proxy/process/wrappers.h"
 
 /*
- * Prints the summary line, the report and, if nothing was intercepted, the hosts.
- * `has_unused_file`: it lacks --config, although the directory has a file. `data` is the directory
- * that other commands have to be given; or NULL.
+ * Prints the summary line, the report and, if nothing was intercepted, the hosts. `data` is the
+ * directory that other commands have to be given; or NULL.
  */
 void run_summary_print(struct proxy_listener *listener, struct run_wrappers *wrappers,
-		       bool has_unused_file, const char *data);
+		       const char *data);
 
 /* The same with --gateway, which it asks for the report. That ends the run there. */
 void run_summary_print_remote(struct proxy_listener *listener, struct run_wrappers *wrappers);

@@ -105,3 +105,12 @@ struct str settings_stored_name(const struct settings *settings, struct str name
 		return name;
 	return upstream ? upstream->qualified_name : qualify(settings, name, 0, mem);
 }
+
+bool settings_need_task(const struct settings *settings)
+{
+	for (size_t i = 0; i < settings->action_count; i++) {
+		if (settings->actions[i].unique.is_per_task)
+			return true;
+	}
+	return false;
+}

@@ -1,4 +1,5 @@
 /* The proxy listener's own resources, below /.counterfoil/. Each connection gets one response. */
+#include "config/project.h"
 #include "net/connection.h"
 #include "net/files.h"
 #include "proxy/central/admission.h"
@@ -117,6 +118,10 @@ static void respond_setup(struct central *central, struct exchange *exchange,
 		write_tunnels(&json, gate_settings(central->gate));
 		json_pair(&json, "ca", buf_str(&pem));
 		json_put_text(&json, "task", str_from(agent->given.task));
+		if (!agent->given.task[0] && settings_need_task(gate_settings(central->gate))) {
+			json_name(&json, "needs_task");
+			json_boolean(&json, true);
+		}
 		json_close_object(&json);
 		central_respond_json(exchange, &body);
 	} else {

@@ -8,6 +8,7 @@
 #include "proxy/gateway/runs.h"
 
 #include "attach/settings.h"
+#include "config/project.h"
 #include "gate/report/coverage.h"
 #include "gate/report/open_writes.h"
 #include "net/files.h"
@@ -280,6 +281,9 @@ static void admit(void *owner, struct attach_guest *guest, struct attach_reply *
 	struct run_shared *shared = map_shared(guest->pipes[RUN_FD_SHARED]);
 	struct run *run = shared ? run_new(runs, shared, guest, reply) : NULL;
 
+	if (run)
+		shared->needs_task = !guest->hello.task.id[0] && !guest->caller.task.len &&
+				     settings_need_task(run->project->hold->settings);
 	if (run && configure(run, shared, reply) == ATTACH_OK)
 		run->session = run_session_start(runs->hub, shared, run->project, &guest->caller,
 						 &guest->hello);

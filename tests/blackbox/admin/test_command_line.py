@@ -64,8 +64,7 @@ def test_help_is_grouped_by_job():
     assert 'MCP' in text.splitlines()[2] and max(map(len, text.splitlines())) <= 80
 
 
-@pytest.mark.parametrize('words', ['serve', 'stop', 'drill -- sh agent.sh', 'run --data data -- true',
-                                   'mcp --data data --wrap -- cat'])
+@pytest.mark.parametrize('words', ['serve', 'stop', 'drill -- sh agent.sh', 'mcp --data data --wrap -- cat'])
 def test_a_file_that_is_not_given_is_named_and_not_read(words, tmp_path):
     def run(*arguments):
         return subprocess.run([BINARY, *arguments], cwd=tmp_path, env={**os.environ, 'HOME': str(tmp_path)},

@@ -161,7 +161,7 @@ def without_system_roots(bundle, copy):
 def read_summary(stderr):
     """The last summary line, and the lines about requests below it, without their indentation."""
     summary, *report = stderr[stderr.rindex('counterfoil: run_'):].splitlines()
-    about_the_run = '  Task ', '  Without a file, ', '  No rule of ./'
+    about_the_run = '  Task ', '  Without a file, '
     return summary, [line.strip() for line in report if not line.startswith(about_the_run)]
 
 

@@ -200,6 +200,7 @@ def test_mistakes_name_their_cause(shell):
     assert 'put -- before' in shell.run('run', *LOOPBACK, 'true').stderr
     file = shell.declare(actions={'pay': {'route': 'POST /x', 'fields': {'n': {'type': 'integer', 'max': 1}}}})[1]
     assert 'did you mean maximum?' in shell.run('config', 'check', file).stderr
+    file = file.rename(file.with_name('home'))
     shell.env['HOME'] = str(file)
     error = shell.run('run', '--', 'true').stderr
     assert f'cannot create {file}/.local: Not a directory' in error and '--data' in error

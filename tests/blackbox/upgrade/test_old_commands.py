@@ -79,8 +79,8 @@ def test_advice_for_only_protects_the_write_again(user, command):
     assert user.api.counts() == [2]
 
 
-@pytest.mark.parametrize('option', ['--host', '--profile', '--task'])
-@pytest.mark.parametrize('command', ['run', 'drill'])
+@pytest.mark.parametrize('command, option', [('run', '--host'), ('run', '--task'), ('drill', '--host'),
+                                             ('drill', '--profile'), ('drill', '--task')])
 def test_options_without_a_file_are_refused(user, command, option):
     value = {'--host': user.api.host, '--profile': f'gitea={user.api.host}', '--task': 'issue-7'}[option]
     error = refusal(user, command, option, value)
