@@ -147,16 +147,17 @@ static int publish(struct project *project, struct settings_hold *hold)
 	return 0;
 }
 
-/* A command that has left claims nothing, and one that names no file is as it was released. */
+/* A command that has left claims nothing, nor does one without a file or a profile. */
 static int check_keys(struct project *project, struct settings_hold *hold,
 		      char why[PROJECT_WHY_SIZE])
 {
-	const struct project_source *source = &project->source;
+	const char *file = project->source.file;
 	int r = 0;
 
-	if (source->file && !atomic_load(&project->has_left))
-		r = changes_load(project->gate, hold->settings, source->file, why,
-				 PROJECT_WHY_SIZE);
+	if (!file && hold->settings->action_count)
+		file = "--profile";
+	if (file && !atomic_load(&project->has_left))
+		r = changes_load(project->gate, hold->settings, file, why, PROJECT_WHY_SIZE);
 	if (r != 0)
 		settings_hold_drop(hold);
 	else

@@ -99,7 +99,9 @@ static int64_t reach_of(const struct settings *settings)
 		hasher_add_number(&hasher, upstream->credential.secret.len > 0);
 		for (size_t n = 0; n < upstream->hosts.count; n++)
 			hasher_add_part(&hasher, upstream->hosts.texts[n]);
-		sum += upstream->is_implicit ? 0 : (uint64_t)hasher_end_number(&hasher);
+		sum += upstream->is_implicit && !upstream->profile.len
+			       ? 0
+			       : (uint64_t)hasher_end_number(&hasher);
 	}
 	return (int64_t)sum;
 }

@@ -593,8 +593,9 @@ static enum risk assess_unkeyed(struct survey_state *survey, struct recovery *it
 	const struct store_operation *write = key->write;
 	bool has_key = key->remembered_by == REMEMBERED_BY_CLIENT_KEY;
 	bool is_found = has_key && finds_client_key(survey, it, upstream, out_detail);
-	bool is_safe =
-		!key->remembered_by || is_found || unkeyed_hold(&survey->unkeyed, key, upstream);
+	bool is_safe = !key->remembered_by || is_found ||
+		       unkeyed_hold_under_profile(&survey->unkeyed, key) ||
+		       unkeyed_hold(&survey->unkeyed, key, upstream);
 
 	if (is_found)
 		unkeyed_hold_renewal(&survey->unkeyed, key, upstream, it->action);

@@ -242,6 +242,23 @@ void unkeyed_hold_renewal(struct unkeyed *it, const struct live_key *key,
 		hold->needs_key = true;
 }
 
+bool unkeyed_hold_under_profile(struct unkeyed *it, const struct live_key *key)
+{
+	const struct settings *settings = it->load->settings;
+	struct str name = upstream_plain_name(key->write->upstream);
+
+	for (size_t i = 0; i < settings->upstream_count; i++) {
+		const struct settings_upstream *upstream = &settings->upstreams[i];
+
+		if (upstream->is_implicit && upstream->profile.len &&
+		    (str_equal(name, upstream->name) || str_equal(name, upstream->url.text))) {
+			add_hold(it, key, upstream);
+			return true;
+		}
+	}
+	return false;
+}
+
 bool unkeyed_hold(struct unkeyed *it, const struct live_key *key,
 		  const struct settings_upstream *upstream)
 {

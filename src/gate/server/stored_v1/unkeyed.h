@@ -35,4 +35,10 @@ bool unkeyed_hold(struct unkeyed *it, const struct live_key *key,
 void unkeyed_hold_renewal(struct unkeyed *it, const struct live_key *key,
 			  const struct settings_upstream *upstream, const struct action *action);
 
+/*
+ * Holds the write if it went to a host that --profile adds, even if it has ended: there is no file
+ * to refuse. False: it went elsewhere.
+ */
+bool unkeyed_hold_under_profile(struct unkeyed *it, const struct live_key *key);
+
 #endif
