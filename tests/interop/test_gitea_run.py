@@ -97,7 +97,8 @@ def test_profile_without_a_file_finishes_each_job(gitea: Gitea, upstream: Upstre
 def test_profile_passes_the_strict_drill(gitea: Gitea, tmp_path: pathlib.Path) -> None:
     host, repository = f'127.0.0.1:{gitea.port}', 'POST /api/v1/repos/*/*'
     keys = {'issues': 'by title', 'issues/*/comments': 'by body', 'pulls': 'by head', 'releases': 'by tag_name'}
-    rules = [word for path, key in keys.items() for word in ('--protect', f'{repository}/{path} {key}', '--finish', '10m')]
+    rules = [word for path, key in keys.items()
+             for word in ('--protect', f'{repository}/{path} {key}', '--finish', '10m')]
     with User(tmp_path) as user:
         prepare(user, gitea, host, 'drilled', agent=AGENT + RELEASE, reset=RESET)
         subprocess.run(['./reset'], cwd=user.home, env=user.variables, check=True)

@@ -40,6 +40,12 @@ def join(shell, proxy, **key):
     return '--gateway', proxy.url
 
 
+def test_run_warns_if_the_gateways_file_needs_a_task(start, shell):
+    options = join(shell, start(actions=PER_TASK))
+    assert 'add --task ID' in shell.under(options, ['true']).stderr
+    assert 'add --task ID' not in shell.under((*options, '--task', 't'), ['true']).stderr
+
+
 @pytest.mark.every_case
 @pytest.mark.parametrize('client', CLIENTS)
 def test_restarted_task_writes_once_without_a_home(start, api, shell, client):
