@@ -14,8 +14,8 @@ static const char *how_to_finish(const struct store_operation *operation, struct
 	char id[OPERATION_ID_TEXT + 1];
 
 	if (operation->state == STATE_UNKNOWN || record_is_running_job(operation)) {
-		fact = "The write's outcome is not known. Check the upstream, and add --happened "
-		       "or --did-not to this command";
+		fact = "The write's outcome is not known. Check the upstream, and add --did-not "
+		       "or --happened --response FILE to this command";
 		verb = "resolve";
 	} else if (operation->state == STATE_RUNNING) {
 		return "Nothing was erased. The write is in flight. Wait for it to finish, and use "

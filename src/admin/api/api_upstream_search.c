@@ -131,14 +131,11 @@ static void searched(void *owner, const struct probe_report *report)
 		hits->responses[i] = arena_str(&state->mem, hits->responses[i]);
 	api_json_begin(json, &state->body);
 	json_open_object(json);
-	json_name(json, "epoch");
-	json_integer(json, state->found.operation.epoch);
+	json_put_integer(json, "epoch", state->found.operation.epoch);
 	json_pair(json, "target", masked_target(call, report->target));
-	json_name(json, "status");
-	json_integer(json, report->status);
+	json_put_integer(json, "status", report->status);
 	json_put_text(json, "note", str_from(report->why));
-	json_name(json, "omitted");
-	json_integer(json, (int64_t)hits->omitted);
+	json_put_integer(json, "omitted", (int64_t)hits->omitted);
 	json_name(json, "hits");
 	json_open_array(json);
 	write_next_hit(call);

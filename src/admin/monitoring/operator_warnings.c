@@ -119,7 +119,7 @@ static void warn(struct operator_warnings *it, const struct store_operation *wri
 	if (write->state == STATE_UNKNOWN)
 		snprintf(next, sizeof(next),
 			 "%s the upstream, and run `counterfoil op resolve %s --why REASON` with "
-			 "--happened or --did-not.",
+			 "--did-not, or --happened --response FILE.",
 			 action.advice == ADVICE_SAME_KEY  ? "Unless a retry succeeds, check"
 			 : next_is_by_gateway(action.step) ? "If it stays unknown, check"
 							   : "Check",

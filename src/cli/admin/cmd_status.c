@@ -3,6 +3,7 @@
 #include "cli/admin/admin_call.h"
 #include "cli/admin/status_rules.h"
 #include "cli/view/op_screen.h"
+#include "cli/view/pending_view.h"
 #include "gate/caps.h"
 #include "gate/server/refused_reload.h"
 
@@ -24,7 +25,72 @@ static int ask_count(struct admin_client *client, const char *filter, long long 
 	return r;
 }
 
-static int write_unknown(struct admin_client *client, struct buf *text, struct json_writer *json)
+static void write_resolve_command(struct admin_client *client, struct str gateway, struct buf *text)
+{
+	op_append_fact(text, "",
+		       arena_printf(&client->mem, "Run counterfoil op resolve%s", gateway.at));
+}
+
+static void count_repeated(const struct json_value *operation, void *count)
+{
+	*(long long *)count += pending_may_be_repeated(operation);
+}
+
+static int write_repeated(struct admin_client *client, struct str gateway, struct buf *text,
+			  struct json_writer *json)
+{
+	long long count = 0;
+	int r = admin_visit_recent(client, "&state=unknown", count_repeated, &count);
+	bool has_more = op_member_text(client->json, "next", &client->mem).len;
+
+	json_put_integer(json, "may_be_repeated", count);
+	op_append_fact(
+		text, "Repeated",
+		!count ? STR("none known")
+		       : arena_printf(&client->mem,
+				      "%s%lld %s may have been made twice. To check the upstream, "
+				      "list them: counterfoil op list --state unknown%s",
+				      has_more ? "at least " : "", count,
+				      count == 1 ? "write" : "writes", gateway.at));
+	return r;
+}
+
+/* A key that is limited to one account cannot read these counts. */
+static void write_stopped(struct admin_client *client, struct buf *text, struct json_writer *json)
+{
+	static const char *const unsent[] = {"replayed", "reused", "conflict"};
+	const struct json_value *buckets;
+	long long count = 0;
+	int r;
+
+	client->quiet_status = 403;
+	r = admin_ask(client, "GET", STR("/api/outcomes"), STR(""));
+	client->quiet_status = 0;
+	if (r != EXIT_DONE)
+		return;
+	buckets = op_member(client->json, "buckets");
+	for (size_t i = 0; i < op_count(buckets); i++) {
+		const struct json_value *counts = op_member(buckets->array.items[i], "counts");
+		const struct json_value *held = op_member(buckets->array.items[i], "held");
+
+		for (size_t k = 0; held && held->type == JSON_OBJECT && k < held->object.count; k++)
+			count += op_member_number(
+				held, arena_str(&client->mem, held->object.members[k].name).at);
+		for (size_t k = 0; k < sizeof(unsent) / sizeof(unsent[0]); k++)
+			count += op_member_number(counts, unsent[k]) -
+				 op_member_number(held, unsent[k]);
+	}
+	op_append_fact(text, "Stopped",
+		       arena_printf(&client->mem, "%lld %s in the last day%s", count,
+				    count == 1 ? "retry" : "retries",
+				    op_member(client->json, "local_since")
+					    ? ", as far as this gateway knows"
+					    : ""));
+	json_put_integer(json, "retries_stopped", count);
+}
+
+static int write_unknown(struct admin_client *client, struct str gateway, struct buf *text,
+			 struct json_writer *json)
 {
 	long long all = 0, blocking = 0, finishing, unblocked;
 	int r = ask_count(client, "unknown", &all);
@@ -33,20 +99,17 @@ static int write_unknown(struct admin_client *client, struct buf *text, struct j
 		r = ask_count(client, "unknown&needs_operator=true", &blocking);
 	if (r != EXIT_DONE)
 		return r;
-	json_name(json, "unknown");
-	json_integer(json, all);
+	json_put_integer(json, "unknown", all);
 	finishing = op_member_number(client->json, "finishing");
 	unblocked = all - blocking - finishing;
 	if (unblocked <= 0) {
 		op_append_fact(text, "Unknown", arena_printf(&client->mem, "%lld", all));
 	} else {
-		json_name(json, "unblocked");
-		json_integer(json, unblocked);
+		json_put_integer(json, "unblocked", unblocked);
 		op_append_fact(text, "Unknown",
-			       arena_printf(&client->mem,
-					    "%lld to resolve (%lld more %s no action)",
+			       arena_printf(&client->mem, "%lld to resolve (%lld more %s no retry)",
 					    all - unblocked, unblocked,
-					    unblocked == 1 ? "needs" : "need"));
+					    unblocked == 1 ? "blocks" : "block"));
 	}
 	if (finishing)
 		op_append_fact(text, "",
@@ -55,11 +118,12 @@ static int write_unknown(struct admin_client *client, struct buf *text, struct j
 					    blocking == 1 ? "s" : "", finishing,
 					    finishing == 1 ? "is" : "are"));
 	if (blocking)
-		op_append_fact(text, "", STR("Run op list --needs-operator to see what to do."));
+		write_resolve_command(client, gateway, text);
 	return EXIT_DONE;
 }
 
-static int write_stalled(struct admin_client *client, struct buf *text, struct json_writer *json)
+static int write_stalled(struct admin_client *client, struct str gateway, struct buf *text,
+			 struct json_writer *json)
 {
 	static const char *const filters[] = {
 		"queued&needs_operator=true", "running&needs_operator=true",
@@ -74,11 +138,9 @@ static int write_stalled(struct admin_client *client, struct buf *text, struct j
 		total += count;
 	}
 	if (total) {
-		op_append_fact(
-			text, "Stalled",
-			arena_printf(&client->mem, "%lld (see op list --needs-operator)", total));
-		json_name(json, "stalled");
-		json_integer(json, total);
+		op_append_fact(text, "Stalled", arena_printf(&client->mem, "%lld", total));
+		write_resolve_command(client, gateway, text);
+		json_put_integer(json, "stalled", total);
 	}
 	return r;
 }
@@ -96,8 +158,7 @@ static void write_unsent(long long count, struct arena *mem, struct buf *text,
 	op_append_fact(text, "Not sent",
 		       arena_printf(mem, "%lld (only a client's retry sends %s)", count,
 				    count == 1 ? "it" : "them"));
-	json_name(json, "not_sent");
-	json_integer(json, count);
+	json_put_integer(json, "not_sent", count);
 }
 
 /* A failure leaves client->json NULL. */
@@ -171,8 +232,7 @@ static int write_full_caps(struct admin_client *client, struct buf *text, struct
 	if (count) {
 		op_append_fact(text, "", STR(CAP_FULL_NEXT));
 		json_close_array(json);
-		json_name(json, "full_cap_count");
-		json_integer(json, count);
+		json_put_integer(json, "full_cap_count", count);
 	}
 	return r;
 }
@@ -231,7 +291,7 @@ static int write_report(struct admin_client *client, struct str problem, struct 
 	r = ask_list(client, STR("/api/pauses"));
 	status_write_list(client, "paused", write_pause, text, json);
 	if (r == EXIT_DONE)
-		r = write_unknown(client, text, json);
+		r = write_unknown(client, gateway, text, json);
 	for (size_t i = 0; r == EXIT_DONE && i < sizeof(pending) / sizeof(pending[0]); i++) {
 		long long count = 0, unsent = 0;
 
@@ -250,11 +310,15 @@ static int write_report(struct admin_client *client, struct str problem, struct 
 		write_unsent(unsent, &client->mem, text, json);
 	}
 	if (r == EXIT_DONE)
-		r = write_stalled(client, text, json);
+		r = write_stalled(client, gateway, text, json);
 	if (r == EXIT_DONE)
 		r = write_full_caps(client, text, json);
 	if (r == EXIT_DONE)
 		r = write_warnings(client, text, json);
+	if (r == EXIT_DONE && !problem.len)
+		write_stopped(client, text, json);
+	if (r == EXIT_DONE && !problem.len)
+		r = write_repeated(client, gateway, text, json);
 	json_close_object(json);
 	return r;
 }
@@ -304,7 +368,10 @@ const struct command command_status = {
 		"take one operation's ID. With --json, no command skips it.\n\n"
 		"Of the unknown writes, op list --needs-operator lists those that need you, and\n"
 		"not those that block nothing or are being finished. With --json, `unknown`\n"
-		"counts all unknown writes, and `unblocked` counts those that need no action.\n"
+		"counts all unknown writes, and `unblocked` counts those that block no retry.\n"
+		"`may_be_repeated` counts those whose retry was or may have been sent anyway.\n"
+		"`retries_stopped` counts the last day's retries that were replayed, held or\n"
+		"refused as changed. A cluster's gateway misses the others' since its own start.\n"
 		"`queued` includes `not_sent`, the writes that wait for their client's retry.\n"
 		"`stalled` counts the queued, failed and cancelled writes and the running jobs\n"
 		"that need an operator.\n"

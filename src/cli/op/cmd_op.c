@@ -143,8 +143,8 @@ static void tell_unblocked(const struct json_value *operations, struct arena *me
 		count += op_member_text(operations->array.items[i], "unblocked_by", mem).len > 0;
 	if (count)
 		command_message(
-			"%zu unknown operation%s no action; --needs-operator lists the others",
-			count, count == 1 ? " needs" : "s need");
+			"%zu unknown operation%s no retry; --needs-operator lists the others",
+			count, count == 1 ? " blocks" : "s block");
 }
 
 /* On standard error, because scripts read the table. */

@@ -5,18 +5,20 @@
  * attempt number it had, so that the confirmation covers nothing that the operator did not see.
  */
 #include "cli/admin/admin_call.h"
+#include "cli/op/resolve_prompt.h"
 #include "cli/view/pending_view.h"
 #include "cli/view/unknown_view.h"
 
 #include <strings.h>
+#include <unistd.h>
 
 enum { BODY_MAX = 64 * 1024, IDS_PER_CALL = 500, ROWS_SHOWN = 20, LINE_SIZE = 256 };
-enum { RESPONSE_MAX = 256 * 1024 };
 
 enum {
 	OPT_HAPPENED,
 	OPT_DID_NOT,
 	OPT_PROBE,
+	OPT_SEARCH,
 	OPT_NO_RETRY,
 	OPT_WHY,
 	OPT_REFERENCE,
@@ -50,6 +52,8 @@ static const struct command_option resolve_options[] = {
 	 "the upstream did not execute it and no longer can;\n"
 	 "allow a retry with the same idempotency key"},
 	{"--probe", NULL, "let the action's present probe decide each outcome"},
+	{"--search", "REQUEST",
+	 "ask the upstream, as in 'GET /orders?ref={ref}',\nand pick a hit as the response"},
 	{"--no-retry", NULL, "with --did-not: mark it permanently failed"},
 	{"--why", "TEXT", "evidence, stored with the operation"},
 	{"--reference", "TEXT", "upstream resource ID"},
@@ -90,6 +94,7 @@ struct bulk {
 	bool has_keyed;	      /* one of those found had no action */
 	size_t unreferenced;  /* selected operations with a reference_warning */
 	size_t sent_at_once;  /* and those that --did-not makes the gateway send */
+	size_t unanswered;    /* and those whose retries get 410 after --happened */
 	struct str warning;
 	const char *filters[OPT_COUNT]; /* the options, with times in RFC 3339 */
 	char since[COMMAND_TIME_SIZE], until[COMMAND_TIME_SIZE];
@@ -120,6 +125,36 @@ static bool is_single_by_key(const struct command_call *call)
 	       (call->options[OPT_RESPONSE] || call->options[OPT_REFERENCE]);
 }
 
+/* Without a verdict, the operator is asked. */
+static bool is_interactive(const struct command_call *call)
+{
+	const char *const *options = call->options;
+
+	if (options[OPT_SEARCH])
+		return true;
+	for (int i = OPT_HAPPENED; i < OPT_ALL; i++)
+		if (options[i] && i != OPT_WHY)
+			return false;
+	return isatty(STDIN_FILENO) && isatty(STDOUT_FILENO) && !admin_wants_json(call) &&
+	       !reads_stdin(call);
+}
+
+static const char *check_interactive(const struct command_call *call)
+{
+	for (int i = OPT_HAPPENED; i < OPT_ALL; i++)
+		if (call->options[i] && i != OPT_WHY && i != OPT_SEARCH && i != OPT_DRY_RUN)
+			return "--search asks for the outcome, so it takes no verdict, response or "
+			       "--yes";
+	if (call->operand_count && has_filter(call))
+		return "give either operation IDs or filters";
+	if (call->options[OPT_STATE] && strcmp(call->options[OPT_STATE], "unknown") != 0)
+		return "--state must be unknown: no other operation can be resolved";
+	return reads_stdin(call) || (admin_wants_json(call) && !is_single(call))
+		       ? "--search cannot read IDs from standard input, and with --json needs one "
+			 "OP"
+		       : NULL;
+}
+
 /* NULL, or what is wrong with the command line. */
 static const char *check(const struct command_call *call, int64_t *out_epoch)
 {
@@ -127,8 +162,12 @@ static const char *check(const struct command_call *call, int64_t *out_epoch)
 	bool is_one = is_single(call) || is_single_by_key(call);
 	uint64_t epoch = 0;
 
+	*out_epoch = -1;
+	if (is_interactive(call))
+		return check_interactive(call);
 	if (call->operand_count ? has_filter(call) : !has_filter(call) && !options[OPT_PROBE])
-		return "give either operation IDs, or a filter such as --action or --all";
+		return "give either operation IDs, or a filter such as --action or --all; only a "
+		       "terminal is asked about each write";
 	if (options[OPT_PROBE] &&
 	    (options[OPT_HAPPENED] || options[OPT_DID_NOT] || options[OPT_REFERENCE]))
 		return "--probe finds the outcome itself; leave out --happened, --did-not and "
@@ -176,29 +215,73 @@ static void begin_body(const struct command_call *call, bool probes, struct json
 	json_text(json, call->options[OPT_WHY] ? call->options[OPT_WHY] : "dry run");
 }
 
-static bool add_response(const char *path, struct json_writer *json)
+static bool is_confirmed(void)
 {
-	struct buf text;
-	bool is_read;
+	char line[LINE_SIZE];
 
-	buf_init(&text, RESPONSE_MAX + 1);
-	is_read = command_read_file(path, &text);
-	if (is_read && (text.len > RESPONSE_MAX || !json_is_utf8(buf_str(&text)))) {
-		command_message("%s must be uncompressed UTF-8 text of at most 256 KiB", path);
-		is_read = false;
+	if (!fgets(line, sizeof(line), stdin)) {
+		line[0] = '\0';
+		fputc('\n', stderr);
 	}
-	json_pair(json, "response", buf_str(&text));
-	buf_fini(&text);
-	return is_read;
+	line[strcspn(line, "\r\n")] = '\0';
+	if (strcasecmp(line, "y") == 0 || strcasecmp(line, "yes") == 0)
+		return true;
+	command_message("not confirmed, so nothing was changed; --yes skips this question");
+	return false;
+}
+
+/* A script cannot be asked, so it is only told afterwards. */
+static int confirm_no_response(const struct command_call *call, char id[OPERATION_ID_TEXT + 1])
+{
+	struct admin_client client;
+	int r;
+
+	if (!call->options[OPT_HAPPENED] || call->options[OPT_RESPONSE] || call->options[OPT_YES] ||
+	    !isatty(STDIN_FILENO) || !isatty(STDERR_FILENO))
+		return EXIT_DONE;
+	r = admin_client_open(&client, call);
+	if (r == EXIT_DONE)
+		r = admin_expand_id(&client, id);
+	if (r == EXIT_DONE)
+		r = admin_ask(&client, "GET", arena_printf(&client.mem, "/api/operations/%s", id),
+			      STR(""));
+	if (r == EXIT_DONE && pending_needs_response(client.json)) {
+		fputs("Without a response, its retry gets 410. To find one, leave out --happened.\n"
+		      "Store no response? [y/N] ",
+		      stderr);
+		r = is_confirmed() ? EXIT_DONE : EXIT_NOT_SO;
+	}
+	admin_client_close(&client);
+	return r;
+}
+
+static void print_resolved(const struct command_call *call, struct admin_client *client)
+{
+	struct buf out;
+
+	admin_print_operation(call, client);
+	if (!op_is(client->json, "state", "completed") ||
+	    op_is_true(op_member(client->json, "response"), "kept"))
+		return;
+	buf_init(&out, BODY_MAX);
+	buf_append_byte(&out, '\n');
+	pending_view_no_response(client->json, admin_gateway_options(call, &client->mem), &out);
+	admin_print_buf(&out);
 }
 
 static int resolve_one(const struct command_call *call, const char *operation, int64_t epoch)
 {
+	char id[OPERATION_ID_TEXT + 1];
 	struct json_writer json;
 	struct buf body;
+	int r = command_read_operation(call, operation, id) ? confirm_no_response(call, id)
+							    : EXIT_USAGE;
 
+	if (r != EXIT_DONE)
+		return r;
 	begin_body(call, false, &json, &body);
-	if (call->options[OPT_RESPONSE] && !add_response(call->options[OPT_RESPONSE], &json)) {
+	if (call->options[OPT_RESPONSE] &&
+	    !resolve_add_response(call->options[OPT_RESPONSE], &json)) {
 		buf_fini(&body);
 		return EXIT_USAGE;
 	}
@@ -211,7 +294,7 @@ static int resolve_one(const struct command_call *call, const char *operation, i
 		json_integer(&json, epoch);
 	}
 	json_close_object(&json);
-	return admin_call_operation(call, operation, STR("resolve"), &body, admin_print_operation);
+	return admin_call_operation(call, id, STR("resolve"), &body, print_resolved);
 }
 
 static size_t count_of(const struct buf *targets)
@@ -278,6 +361,7 @@ static void take_results(struct bulk *bulk, const struct json_value *results)
 				shown.array.items[shown.array.count++] =
 					json_member(item, STR("operation"));
 			buf_append(&bulk->selected, &target, sizeof(target));
+			bulk->unanswered += pending_needs_response(op_member(item, "operation"));
 			bulk->sent_at_once +=
 				pending_is_sent_if_not_executed(op_member(item, "operation"));
 			if (op_member(item, "reference_warning") && !bulk->unreferenced++)
@@ -403,7 +487,6 @@ static const char *outcome_text(const struct command_call *call)
 static bool confirm(const struct bulk *bulk)
 {
 	size_t count = count_of(&bulk->selected);
-	char line[LINE_SIZE];
 
 	if (!count || bulk->call->options[OPT_YES])
 		return true;
@@ -412,15 +495,7 @@ static bool confirm(const struct bulk *bulk)
 		fprintf(stderr, "and %zu more; --dry-run lists all\n", count - ROWS_SHOWN);
 	fprintf(stderr, "Mark %zu operation%s as %s? [y/N] ", count, count == 1 ? "" : "s",
 		outcome_text(bulk->call));
-	if (!fgets(line, sizeof(line), stdin)) {
-		line[0] = '\0';
-		fputc('\n', stderr);
-	}
-	line[strcspn(line, "\r\n")] = '\0';
-	if (strcasecmp(line, "y") == 0 || strcasecmp(line, "yes") == 0)
-		return true;
-	command_message("not confirmed, so nothing was changed; --yes skips this question");
-	return false;
+	return is_confirmed();
 }
 
 static int print_report(struct bulk *bulk)
@@ -487,6 +562,10 @@ static int resolve_many(struct bulk *bulk)
 	    !bulk->call->options[OPT_NO_RETRY])
 		command_message("warning: --did-not makes the gateway send %zu of these at once",
 				bulk->sent_at_once);
+	if (bulk->unanswered && bulk->call->options[OPT_HAPPENED])
+		command_message("the retries of %zu of these will get 410, because no response is "
+				"stored; --search finds each one's result",
+				bulk->unanswered);
 	if (bulk->call->options[OPT_PROBE]) {
 		bulk->is_probing = true;
 		buf_clear(&bulk->table);
@@ -497,6 +576,78 @@ static int resolve_many(struct bulk *bulk)
 		r = send_targets(bulk, &bulk->selected, false);
 	}
 	return print_report(bulk) != EXIT_DONE || bulk->skipped ? EXIT_NOT_SO : r;
+}
+
+static void add_listed(const struct json_value *operation, void *targets)
+{
+	struct target target = {0};
+
+	snprintf(target.id, sizeof(target.id), "%.*s", STR_ARG(json_member_str(operation, "id")));
+	buf_append(targets, &target, sizeof(target));
+}
+
+/* Newest first. */
+static int list_waiting(struct bulk *bulk)
+{
+	const char *const *options = bulk->call->options;
+	struct buf filter;
+	int r;
+
+	buf_init(&filter, BODY_MAX);
+	buf_printf(&filter, "&needs_operator=true%s",
+		   options[OPT_SEARCH] || options[OPT_STATE] ? "&state=unknown" : "");
+	for (int i = 0; i < OPT_COUNT; i++) {
+		if (!filter_names[i] || !bulk->filters[i])
+			continue;
+		buf_printf(&filter, "&%s=", filter_names[i]);
+		admin_append_encoded(&filter, str_from(bulk->filters[i]));
+	}
+	buf_append_byte(&filter, '\0');
+	r = filter.is_spoiled
+		    ? command_misused(bulk->call->command, "the option values are too long")
+		    : admin_visit_recent(&bulk->client, filter.at, add_listed, &bulk->given);
+	buf_fini(&filter);
+	if (r == EXIT_DONE && op_member_text(bulk->client.json, "next", &bulk->client.mem).len)
+		command_message("these are the newest writes; run this again for the others");
+	else if (r == EXIT_DONE && !bulk->given.len)
+		command_message("no write needs an operator");
+	return r;
+}
+
+static int print_search(struct bulk *bulk, const char *id)
+{
+	int r = resolve_prompt_search(&bulk->client, id, str_from(bulk->call->options[OPT_SEARCH]));
+
+	if (r == EXIT_DONE)
+		admin_print_json(&bulk->client);
+	return r;
+}
+
+/* Oldest first, or in the order of the operands. */
+static int ask_about_each(struct bulk *bulk)
+{
+	const struct command_call *call = bulk->call;
+	struct resolve_prompt prompt = {
+		&bulk->client, call->options[OPT_SEARCH], call->options[OPT_WHY],
+		admin_gateway_options(call, &bulk->client.mem), call->options[OPT_DRY_RUN] != NULL};
+	int r = call->operand_count ? EXIT_DONE : list_waiting(bulk);
+	size_t count = count_of(&bulk->given), decided = 0;
+
+	for (size_t i = 0; r == EXIT_DONE && i < count && !prompt.is_stopped; i++) {
+		char *id = bulk->given.at + offsetof(struct target, id) +
+			   (call->operand_count ? i : count - 1 - i) * sizeof(struct target);
+
+		r = admin_expand_id(&bulk->client, id);
+		if (r != EXIT_DONE || admin_wants_json(call))
+			return r == EXIT_DONE ? print_search(bulk, id) : r;
+		if (count > 1)
+			printf("%sWrite %zu of %zu\n", i ? "\n" : "", i + 1, count);
+		decided += resolve_prompt_ask(&prompt, id) == EXIT_DONE;
+	}
+	if (count > 1 && !prompt.is_dry_run)
+		printf("\n%zu of %zu decided.%s\n", decided, count,
+		       decided ? " A job that has stopped can now be run again." : "");
+	return r == EXIT_DONE && decided < count ? EXIT_NOT_SO : r;
 }
 
 static int run_resolve(const struct command_call *call)
@@ -510,7 +661,8 @@ static int run_resolve(const struct command_call *call)
 
 	if (wrong)
 		return command_misused(call->command, "%s", wrong);
-	if (is_single(call) && !call->options[OPT_DRY_RUN] && !call->options[OPT_PROBE])
+	if (is_single(call) && !is_interactive(call) && !call->options[OPT_DRY_RUN] &&
+	    !call->options[OPT_PROBE])
 		return resolve_one(call, call->operands[0], epoch);
 	for (size_t i = 0; buffers[i]; i++)
 		buf_init(buffers[i], ADMIN_MEMORY_MAX);
@@ -524,7 +676,7 @@ static int run_resolve(const struct command_call *call)
 	    read_ids(&bulk, epoch)) {
 		r = admin_client_open(&bulk.client, call);
 		if (r == EXIT_DONE)
-			r = resolve_many(&bulk);
+			r = is_interactive(call) ? ask_about_each(&bulk) : resolve_many(&bulk);
 		admin_client_close(&bulk.client);
 	}
 	for (size_t i = 0; buffers[i]; i++)
@@ -535,10 +687,18 @@ static int run_resolve(const struct command_call *call)
 const struct command command_op_resolve = {
 	.name = "op resolve",
 	.summary = "records the outcome of unknown operations",
-	.usage = "OP...|-|FILTERS --happened|--did-not|--probe [--no-retry] --why TEXT\n"
+	.usage = "[OP...|-|FILTERS] [--search REQUEST|--happened|--did-not|--probe]\n"
+		 "           [--no-retry] [--why TEXT]\n"
 		 "           [--reference TEXT] [--response FILE] [--epoch N] [--dry-run] [--yes] "
 		 "[--json]",
-	.text = "An operation is unknown when it was sent but got no definitive response. Check "
+	.text = "In a terminal without a verdict, it goes through the writes that need an\n"
+		"operator, oldest first. It shows each request and what each answer will cause.\n"
+		"The exit status is 1 if you skip one.\n\n"
+		"--search sends one GET to each write's upstream, with the write's credential\n"
+		"and its values in place of {field} or {/pointer}. The hit that you pick becomes\n"
+		"the response. An empty result decides nothing. It needs the admin token, and is\n"
+		"audited. With --dry-run or --json, it only prints the hits.\n\n"
+		"An operation is unknown when it was sent but got no definitive response. Check "
 		"the\n"
 		"upstream first: a wrong --did-not allows a duplicate write, and with dispatch: "
 		"outbox\n"
@@ -555,8 +715,9 @@ const struct command command_op_resolve = {
 		"confirmation. The file may add the probe after the write. If a write stays\n"
 		"unknown, the reason is shown and the exit status is 1.\n\n"
 		"The --response file is a JSON body (status 200), an HTTP response as curl -i\n"
-		"prints it, or an MCP tool result. To add it later, resolve the operation again.\n"
-		"It must not contradict the request.\n\n"
+		"prints it, or an MCP tool result. It must not contradict the request. Without\n"
+		"it, retries get 410, so a terminal asks first. To add it later, or to replace a\n"
+		"supplied one, resolve the operation again.\n\n"
 		"If the action opens a budget, --reference is the budget's ID. Without it,\n"
 		"--happened opens no budget until you add it with op reference.\n",
 	.options = resolve_options,

@@ -7,4 +7,5 @@ cli_sources += files(
   'cmd_op_repeat.c',
   'cmd_op_resolve.c',
   'explain_summary.c',
-  'explanation.c')
+  'explanation.c',
+  'resolve_prompt.c')

@@ -9,24 +9,51 @@ enum { WARNING_MAX = 256 };
 
 static const struct {
 	const char *remedy, *purpose, *command, *arguments;
+	enum { ALWAYS, WITH_RESPONSE, WITHOUT_RESPONSE } when;
 } commands[] = {
 	{"approve", "To approve it:", "approve", ""},
 	{"deny", "To deny it:", "deny", " --why REASON"},
 	{"send", "To send it now:", "op send", " --why REASON"},
 	{"cancel", "To cancel it:", "op cancel", " --why REASON"},
 	{"dismiss", "Once you have dealt with it:", "op dismiss", " --why REASON"},
-	{"resolve", "If it succeeded:", "op resolve", " --happened --why REASON"},
+	{"resolve", "To look it up and decide, in a terminal:", "op resolve", "", WITH_RESPONSE},
+	{"resolve", "If it succeeded, with the result for its retry in FILE:", "op resolve",
+	 " --happened --response FILE --why REASON", WITH_RESPONSE},
+	{"resolve", "If it succeeded:", "op resolve", " --happened --why REASON", WITHOUT_RESPONSE},
 	{"resolve", "If it ended without effect:", "op resolve", " --did-not --why REASON"},
 };
 
-static void append_commands(struct str remedy, struct str id, struct str options, struct buf *out)
+bool pending_needs_response(const struct json_value *operation)
 {
+	return op_is_true(op_member(operation, "next_action"), "needs_response");
+}
+
+bool pending_may_be_repeated(const struct json_value *operation)
+{
+	return op_is_true(op_member(operation, "next_action"), "may_be_repeated");
+}
+
+void pending_view_no_response(const struct json_value *operation, struct str options,
+			      struct buf *out)
+{
+	buf_append_str(out, STR("No response is stored, so a retry gets 410. To give it a result:\n"
+				"  counterfoil op resolve "));
+	terminal_append(out, json_member_str(operation, "id"));
+	buf_printf(out, " --happened --response FILE --why REASON%.*s\n", STR_ARG(options));
+}
+
+static void append_commands(struct str remedy, const struct json_value *operation,
+			    struct str options, struct buf *out)
+{
+	unsigned left_out = pending_needs_response(operation) ? WITHOUT_RESPONSE : WITH_RESPONSE;
+
 	for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {
-		if (!str_equal(remedy, str_from(commands[i].remedy)))
+		if (!str_equal(remedy, str_from(commands[i].remedy)) ||
+		    commands[i].when == left_out)
 			continue;
 		buf_printf(out, "  %s\n    counterfoil %s ", commands[i].purpose,
 			   commands[i].command);
-		terminal_append(out, id);
+		terminal_append(out, json_member_str(operation, "id"));
 		buf_printf(out, "%s%.*s\n", commands[i].arguments, STR_ARG(options));
 	}
 }
@@ -107,20 +134,21 @@ static const char *unblocked_text(struct str unblocked_by)
 void pending_view_next(const struct json_value *operation, struct str options, struct buf *out)
 {
 	const struct json_value *remedies = op_member(operation, "remedies");
-	struct str id = json_member_str(operation, "id");
 	struct str unblocked_by = json_member_str(operation, "unblocked_by");
 
 	if (unblocked_by.len)
 		buf_printf(out,
-			   "No action is needed: %s.\n"
+			   "%s: %s.\n"
 			   "If you learn the outcome, op resolve still records it.\n",
+			   pending_may_be_repeated(operation) ? "Check the upstream for a duplicate"
+							      : "No action is needed",
 			   unblocked_text(unblocked_by));
 	if (!op_count(remedies))
 		return;
 	append_standing(operation, out);
 	for (size_t i = 0; i < op_count(remedies); i++) {
 		if (remedies->array.items[i]->type == JSON_STRING)
-			append_commands(remedies->array.items[i]->string, id, options, out);
+			append_commands(remedies->array.items[i]->string, operation, options, out);
 	}
 	if (op_member(operation, "finish_by"))
 		buf_append_str(out, STR("  After any of these, the gateway does not send it by "
@@ -136,10 +164,7 @@ static void append_unknown_advice(const struct json_value *operation, struct buf
 		terminal_append(out, until);
 		buf_append_str(out, STR(", and run after that.\n"));
 	}
-	buf_printf(
-		out,
-		"Check at the upstream whether this request took effect.\n"
-		"With --happened, --response FILE gives a retry or a restarted task its result.\n");
+	buf_append_str(out, STR("Check at the upstream whether this request took effect.\n"));
 }
 
 void pending_view(const struct json_value *operation, struct str options, struct buf *out)

@@ -19,4 +19,14 @@ void pending_view_list(const struct json_value *operations, struct str options, 
 /* Whether the gateway sends it at once after op resolve --did-not. */
 bool pending_is_sent_if_not_executed(const struct json_value *operation);
 
+/* Whether it is unknown, and a retry was or may have been sent anyway. */
+bool pending_may_be_repeated(const struct json_value *operation);
+
+/* Whether its retry gets 410 after op resolve --happened without a response. */
+bool pending_needs_response(const struct json_value *operation);
+
+/* That, for a completed operation, and the command that supplies one. */
+void pending_view_no_response(const struct json_value *operation, struct str options,
+			      struct buf *out);
+
 #endif

@@ -14,7 +14,7 @@
 #include "gate/upstream/ask.h"
 #include "gate/upstream/key_values.h"
 
-#define BY_HAND "use op resolve with --happened or --did-not."
+#define BY_HAND "run op resolve without --probe."
 
 const char *late_probe_find_action(const struct settings *settings,
 				   const struct settings_upstream *upstream,

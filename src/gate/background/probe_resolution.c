@@ -78,7 +78,7 @@ static const char *reason_of(const struct trial *trial)
 		return "its upstream or action is not declared; for a write of run or mcp, start "
 		       "that command again with the same options";
 	if (record_is_superseded(&trial->found.operation))
-		return "it needs no action, because an equal write succeeded after it";
+		return "an equal write succeeded after it, so check the upstream for a duplicate";
 	if (trial->found.operation.has_hold)
 		return "an action with `hold` has no probe; its client's retry is sent after that "
 		       "time";

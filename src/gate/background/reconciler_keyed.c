@@ -138,7 +138,7 @@ static void found(struct store_command *find)
 		why = arena_printf(
 			&others->trial->ask_mem,
 			"The probe found a record, but %s may have made it. Check the API, "
-			"and run op resolve.",
+			"and run op resolve without --probe.",
 			id);
 	finish(others, why.at ? why.at : "The gateway is out of memory.");
 }
@@ -210,7 +210,7 @@ static void check_next(struct other_writes *others)
 		   others->read >= READ_MAX) {
 		finish(others,
 		       "The probe found a record, but too many other writes may have made it. "
-		       "Check the API, and use op resolve with --happened or --did-not.");
+		       "Check the API, and run op resolve without --probe.");
 	} else if (!other) {
 		list_page(others);
 	} else {

@@ -521,10 +521,15 @@ static void advise_operator(const struct next_facts *facts, struct next_action *
 	bool is_unknown = write->state == STATE_UNKNOWN, is_finishing = record_is_finishing(write);
 
 	next->if_not_executed = step_once_absent(write, ACTOR_OPERATOR);
+	next->needs_response = !write->job.accepted_ms;
 	next->cancel_only_stops =
 		record_is_stoppable(write) &&
 		(write->is_dispatched || is_finishing || next->send != SEND_NEVER);
 	next->exemption = is_unknown ? exemption_of(facts) : EXEMPT_NONE;
+	next->may_be_repeated =
+		is_unknown &&
+		(write->is_followed || next->exemption == EXEMPT_LATER_SUCCESS ||
+		 next->exemption == EXEMPT_REPEATED || next->exemption == EXEMPT_REPEAT_WINDOW);
 	if (next->exemption)
 		return;
 	if (is_unknown && is_finishing)

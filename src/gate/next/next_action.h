@@ -146,6 +146,8 @@ struct next_action {
 	const char *finish_end;
 	unsigned remedies;		/* enum next_remedy */
 	enum next_step if_not_executed; /* with REMEDY_RESOLVE: after op resolve --did-not */
+	bool needs_response;  /* likewise: after --happened, a retry gets 410 unless one is given */
+	bool may_be_repeated; /* it is unknown, and a retry was or may have been sent anyway */
 	bool cancel_only_stops; /* op cancel ends the gateway's sending, but not the operation */
 };
 

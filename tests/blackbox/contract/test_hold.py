@@ -146,7 +146,7 @@ def assert_listed(gate: Gate, operation: str, is_listed: bool) -> None:
     listed = op_json(gate, 'list', '--needs-operator')['operations']
     assert [each['id'] for each in listed] == [operation] * is_listed
     assert op_json(gate, 'show', operation)['needs_operator'] == is_listed
-    assert ('needs no action' in command('status', '--data', gate.data).stdout) != is_listed
+    assert ('blocks no retry' in command('status', '--data', gate.data).stdout) != is_listed
     gate.wait_gauge('operations_needing_operator', int(is_listed))
 
 

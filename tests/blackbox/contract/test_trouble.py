@@ -181,8 +181,10 @@ def test_success_under_hold_takes_equal_unknown_writes_off_the_list(start_gate: 
     assert listed(gate) == {other} and status(gate)[1]['unblocked'] == len(unknown)
     found = gate.operator('/api/operations?state=unknown').json()['operations']
     assert {each['id'] for each in found if each['unblocked_by'] == 'later_success'} == unknown
-    assert 'it needs no action' in command('op', 'resolve', min(unknown), '--probe', '--data', gate.data).stdout
-    assert 'No action is needed' in command('op', 'show', min(unknown), '--data', gate.data).stdout
+    assert 'for a duplicate' in command('op', 'resolve', min(unknown), '--probe', '--data', gate.data).stdout
+    text, document = status(gate)
+    assert document['may_be_repeated'] == len(unknown) and 'made twice' in text and 'no action' not in text
+    assert 'for a duplicate' in command('op', 'show', min(unknown), '--data', gate.data).stdout
     assert command('op', 'resolve', min(unknown), '--happened', '--why', 'found', '--data', gate.data).returncode == 0
 
 

@@ -38,7 +38,7 @@ def test_op_show_says_what_to_look_for(host, client):
                          login={'password': 'hunter2'}, api_key='hunter3', reply={'result': 7})
     shown = host.run('op', 'show', operation(result)['id']).stdout
     assert all(part in shown for part in ('/write', 'title: Fix the', 'labels/0/name: needle-7', 'body: é', '…',
-                                          'login/password', '--happened or --did-not')), shown
+                                          'login/password', '--happened --response FILE')), shown
     assert 'hunter' not in shown and '\x1b' not in shown and len(shown) < 5000
     host.stop_gateway()
     assert not any(b'needle-7' in file.read_bytes() for file in host.data.rglob('*') if file.is_file())

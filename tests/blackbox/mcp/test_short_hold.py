@@ -49,11 +49,12 @@ def test_errors_stay_searchable_and_pause_nothing(host: Host, hold: str) -> None
     unknown = listed(host, '--state', 'unknown')
     shown = json.loads(host.run('op', 'show', unknown[0], '--json').stdout)
     assert len(unknown) == 6 and (shown['needs_operator'], shown['unblocked_by']) == (False, 'tool_error')
-    assert 'No action is needed: the tool returned an error' in host.run('op', 'show', unknown[0]).stdout
+    assert 'for a duplicate: the tool returned an error' in host.run('op', 'show', unknown[0]).stdout
     for step in lambda: None, client.close, host.stop_gateway:
         step()
         assert not asks_for_operator(host) and not listed(host, '--needs-operator')
-    assert json.loads(host.run('status', '--json').stdout)['unblocked'] == 6
+    status = json.loads(host.run('status', '--json').stdout)
+    assert (status['unblocked'], status['may_be_repeated']) == (6, 5)
     assert host.run('op', 'resolve', unknown[0], '--did-not', '--why', 'checked').returncode == 0
 
 
@@ -84,7 +85,7 @@ def test_lost_response_is_found_behind_many_errors(host: Host) -> None:
     assert listed(host, '--needs-operator') == lost and listed(host, '--needs-operator', '--limit', '2') == lost[:2]
     page = json.loads(host.run('op', 'list', '--needs-operator', '--limit', '2', '--json').stdout)
     assert listed(host, '--needs-operator', '--cursor', page['next']) == lost[2:]
-    assert '3 to resolve (205 more need no action)' in host.run('status').stdout
+    assert '3 to resolve (205 more block no retry)' in host.run('status').stdout
 
 
 def test_approved_call_stays_listed(host: Host) -> None:

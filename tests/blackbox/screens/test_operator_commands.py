@@ -45,7 +45,7 @@ def test_status_counts_what_its_command_lists(desk):
     desk.make('finish', 'INV-1', 502)
     assert 'Unknown 1 0 need you, 1 is being finished. To approve' in desk.screen('status').text
     lost = desk.make('pay', 'INV-2', 502)
-    assert 'Unknown 2 1 needs you, 1 is being finished. Run op list --needs-operator' in desk.screen('status').text
+    assert 'Unknown 2 1 needs you, 1 is being finished. Run counterfoil op resolve' in desk.screen('status').text
     listed = json.loads(desk.pipe('op', 'list', '--needs-operator', '--json').stdout)['operations']
     assert [each['id'] for each in listed] == [lost.operation]
     for query in 'state=unknown&needs_operator=true', 'needs_operator=true':

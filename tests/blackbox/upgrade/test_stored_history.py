@@ -103,7 +103,7 @@ def test_held_request_of_another_account_is_hidden(tmp_path: pathlib.Path) -> No
 
 @pytest.mark.parametrize('name, text', [
     ('run-held-large', 'This write took effect, but has no stored response'),
-    ('run-lost-repeated', 'No action is needed: an operator allowed a repeat'),
+    ('run-lost-repeated', 'for a duplicate: an operator allowed a repeat'),
     ('run-unknown-file', 'Identical requests are held until')])
 def test_op_show_gives_the_next_step(tmp_path: pathlib.Path, name: str, text: str) -> None:
     with serving(tmp_path, name) as gate:
@@ -113,7 +113,7 @@ def test_op_show_gives_the_next_step(tmp_path: pathlib.Path, name: str, text: st
 def test_lost_put_needs_no_operator(tmp_path: pathlib.Path) -> None:
     with serving(tmp_path, 'serve-lost-put') as gate:
         [lost] = oldest_first(gate)
-        assert '1 unknown operation needs no action' in printed(gate, 'list')
+        assert '1 unknown operation blocks no retry' in printed(gate, 'list')
         assert 'No action is needed: this write is idempotent' in printed(gate, 'show', lost['id'])
         assert advice(gate, lost) == 'same_key'
 

@@ -1,0 +1,249 @@
+/*
+ * Shows a write and what each answer will cause, and records the answer.
+ *
+ * Enter alone never decides. An answer names the attempt that was shown, so it cannot apply to a
+ * resend that happened while the operator was reading.
+ */
+#include "cli/op/resolve_prompt.h"
+
+#include "base/line_wrap.h"
+#include "base/terminal.h"
+#include "cli/view/op_screen.h"
+#include "cli/view/pending_view.h"
+#include "cli/view/resolve_view.h"
+#include "core/rules/json_edit.h"
+
+#include <stdlib.h>
+#include <unistd.h>
+
+enum { OUTPUT_MAX = 32 * 1024 * 1024, BODY_MAX = 4 * RESPONSE_MAX };
+
+struct question {
+	struct resolve_prompt *prompt;
+	struct arena *mem;
+	const char *id;
+	const struct json_value *write;
+	const struct json_value *hits; /* of the last search; or NULL */
+	struct json_writer json;       /* the request that is being built */
+	struct buf body;
+};
+
+static void print(struct buf *out)
+{
+	op_screen_wrap(out, line_columns(stdout));
+	admin_print_buf(out);
+	fflush(stdout);
+}
+
+/* Empty at the end of the input, which stops all questions. */
+static struct str read_line(struct question *question, const char *text)
+{
+	struct str answer = STR("");
+	char *line = NULL;
+	size_t size = 0;
+
+	fputs(text, stdout);
+	fflush(stdout);
+	if (getline(&line, &size, stdin) >= 0)
+		answer = arena_str(question->mem, str_trim(str_of(line, strcspn(line, "\r\n"))));
+	if (feof(stdin) || !isatty(STDIN_FILENO))
+		putchar('\n');
+	free(line);
+	question->prompt->is_stopped =
+		(feof(stdin) && !answer.len) || ferror(stdin) || str_equal(answer, STR("stop"));
+	return question->prompt->is_stopped ? STR("") : answer;
+}
+
+static void begin(struct question *question)
+{
+	buf_clear(&question->body);
+	json_writer_init(&question->json, &question->body);
+	json_open_object(&question->json);
+}
+
+static void begin_resolution(struct question *question, bool has_happened, bool may_retry)
+{
+	begin(question);
+	json_put_boolean(&question->json, "happened", has_happened);
+	json_put_boolean(&question->json, "retry", may_retry);
+	if (op_is(question->write, "state", "unknown")) {
+		json_put_integer(&question->json, "epoch",
+				 op_member_number(question->write, "epoch"));
+	}
+}
+
+/* Without a `why`, it asks for one, which also confirms the answer. */
+static bool record(struct question *question, const char *verb, const char *why)
+{
+	struct str reason = str_from(question->prompt->why ? question->prompt->why : why);
+	struct admin_client *client = question->prompt->client;
+	struct buf out;
+
+	if (!why && !question->prompt->why)
+		reason = read_line(question, "Your reason, for the audit log (Enter goes back): ");
+	if (!reason.len)
+		return false;
+	json_pair(&question->json, "why", reason);
+	json_close_object(&question->json);
+	if (admin_ask(client, "POST",
+		      arena_printf(question->mem, "/api/operations/%s/%s", question->id, verb),
+		      buf_str(&question->body)) != EXIT_DONE)
+		return false;
+	buf_init(&out, OUTPUT_MAX);
+	resolve_view_result(client->json, question->prompt->options, &out);
+	print(&out);
+	return true;
+}
+
+int resolve_prompt_search(struct admin_client *client, const char *id, struct str search)
+{
+	struct str quoted = json_quote(search, &client->mem);
+
+	return admin_ask_kept(client, "POST",
+			      arena_printf(&client->mem, "/api/operations/%s/search", id),
+			      arena_printf(&client->mem, "{\"search\":%.*s}", STR_ARG(quoted)));
+}
+
+static void search(struct question *question, struct str text)
+{
+	struct resolve_prompt *prompt = question->prompt;
+	struct buf out;
+
+	if (!text.len) {
+		buf_init(&out, OUTPUT_MAX);
+		resolve_view_search_help(question->write, prompt->last_search, question->mem, &out);
+		print(&out);
+		text = read_line(question, "Search: ");
+		text = text.len || prompt->is_stopped ? text : prompt->last_search;
+	}
+	question->hits = NULL;
+	if (!text.len || resolve_prompt_search(prompt->client, question->id, text) != EXIT_DONE)
+		return;
+	prompt->last_search = text;
+	question->hits = op_member(prompt->client->json, "hits");
+	buf_init(&out, OUTPUT_MAX);
+	resolve_view_hits(prompt->client->json, question->mem, &out);
+	print(&out);
+}
+
+static bool pick(struct question *question, const struct json_value *hit)
+{
+	begin_resolution(question, true, false);
+	json_pair(&question->json, "response", json_member_str(hit, "response"));
+	return record(question, "resolve",
+		      json_member_str(hit, "result_of").len ? NULL : "picked from a search");
+}
+
+bool resolve_add_response(const char *path, struct json_writer *json)
+{
+	struct buf text;
+	bool is_read;
+
+	buf_init(&text, RESPONSE_MAX + 1);
+	is_read = command_read_file(path, &text);
+	if (is_read && (text.len > RESPONSE_MAX || !json_is_utf8(buf_str(&text)))) {
+		command_message("%s must be uncompressed UTF-8 text of at most 256 KiB", path);
+		is_read = false;
+	}
+	json_pair(json, "response", buf_str(&text));
+	buf_fini(&text);
+	return is_read;
+}
+
+static bool supply(struct question *question)
+{
+	bool is_tool = op_tool_name(question->write, question->mem).len;
+	struct str text;
+
+	begin_resolution(question, true, false);
+	if (!pending_needs_response(question->write))
+		return record(question, "resolve", NULL);
+	printf("Give the retry's response: the name of a file, or %s.\n"
+	       "To store none, type none. The retry then gets 410 instead of a result.\n",
+	       is_tool ? "the text of the result" : "one line of JSON");
+	text = read_line(question, "Response (Enter goes back): ");
+	if (!text.len)
+		return false;
+	if (str_equal(text, STR("none")))
+		return record(question, "resolve", NULL);
+	if (is_tool && access(text.at, F_OK) != 0)
+		text = arena_printf(question->mem,
+				    "{\"content\":[{\"type\":\"text\",\"text\":%.*s}]}",
+				    STR_ARG(json_quote(text, question->mem)));
+	if (str_starts_with(text, STR("{")) || str_starts_with(text, STR("[")))
+		json_pair(&question->json, "response", text);
+	else if (!text.len || !resolve_add_response(text.at, &question->json))
+		return false;
+	return record(question, "resolve", "supplied its response");
+}
+
+/* True if that has decided the write. */
+static bool take_answer(struct question *question, struct str answer)
+{
+	const struct json_value *hit = resolve_view_hit(question->hits, answer);
+	bool is_search = str_starts_with(answer, STR("GET /"));
+
+	if (hit)
+		return pick(question, hit);
+	if (!resolve_view_offers(question->write, is_search ? STR("search") : answer)) {
+		command_message("that is not one of the answers; nothing was changed");
+		return false;
+	}
+	if (is_search || str_equal(answer, STR("search"))) {
+		search(question, is_search ? answer : STR(""));
+		return false;
+	}
+	if (str_equal(answer, STR("yes")))
+		return supply(question);
+	if (str_equal(answer, STR("no")) || str_equal(answer, STR("unwanted"))) {
+		begin_resolution(question, false, str_equal(answer, STR("no")));
+		return record(question, "resolve", NULL);
+	}
+	begin(question);
+	return record(question, answer.at, NULL);
+}
+
+static int ask_until_decided(struct question *question)
+{
+	struct str answer;
+	struct buf out;
+
+	while (!question->prompt->is_stopped) {
+		buf_init(&out, OUTPUT_MAX);
+		resolve_view_answers(question->write, question->hits, line_columns(stdout),
+				     question->mem, &out);
+		admin_print_buf(&out);
+		answer = read_line(question, "Answer (Enter skips it, stop ends): ");
+		if (!answer.len)
+			break;
+		if (take_answer(question, answer))
+			return EXIT_DONE;
+	}
+	return EXIT_NOT_SO;
+}
+
+int resolve_prompt_ask(struct resolve_prompt *prompt, const char *id)
+{
+	struct admin_client *client = prompt->client;
+	struct question question = {prompt, &client->mem, id};
+	int r = admin_ask_kept(client, "GET", arena_printf(&client->mem, "/api/operations/%s", id),
+			       STR(""));
+	struct buf out;
+
+	if (r != EXIT_DONE)
+		return r;
+	question.write = client->json;
+	buf_init(&out, OUTPUT_MAX);
+	resolve_view_write(question.write, prompt->options, question.mem, &out);
+	print(&out);
+	if (!resolve_view_offers(question.write, STR("")))
+		return EXIT_NOT_SO;
+	if (prompt->search && op_is(question.write, "state", "unknown"))
+		search(&question, str_from(prompt->search));
+	if (prompt->is_dry_run)
+		return question.hits ? EXIT_DONE : EXIT_NOT_SO;
+	buf_init(&question.body, BODY_MAX);
+	r = ask_until_decided(&question);
+	buf_fini(&question.body);
+	return r;
+}

@@ -1,0 +1,91 @@
+"""The questions of `op resolve`: each answer does what its line said, and nothing else decides."""
+import json
+
+import pytest
+
+from .test_operator_commands import Desk, desk  # noqa: F401
+
+ANSWER, REASON, RESPONSE = 'Answer (Enter', 'Your reason', 'Response (Enter'
+MADE, UNMADE = {'status': 502, 'works': True}, 502
+
+
+@pytest.fixture
+def shop(desk: Desk) -> Desk:  # noqa: F811
+    """Its probe stays inconclusive, but /list finds what was made."""
+    desk.upstream.always('/list', desk.behaviour(lambda exchange: exchange.answer(
+        200, [('Content-Type', 'application/json')],
+        json.dumps([{'id': n + 1, **each} for n, each in enumerate(desk.made)]).encode())))
+    return desk
+
+
+def test_only_a_whole_answer_decides(shop: Desk) -> None:
+    writes = [shop.make('pay', f'INV-{n}', UNMADE) for n in range(3)]
+    screen = shop.screen('op', 'resolve', answers=[
+        (ANSWER, 'GET /list'), (ANSWER, '1'), (ANSWER, 'n'), (ANSWER, 'no'), (REASON, ''), (ANSWER, 'yes'),
+        (RESPONSE, ''), (ANSWER, 'yes'), (RESPONSE, 'missing.json'), (ANSWER, ''), (ANSWER, 'stop')])
+    assert screen.status == 1 and 'Nothing was found. That proves nothing' in screen.text
+    assert screen.text.index('INV-0') < screen.text.index('INV-1') and 'INV-2' not in screen.text
+    assert [shop.show(write)['state'] for write in writes] == ['unknown'] * 3
+    assert shop.pipe('op', 'resolve', stdin='no\nx\n').returncode == 2
+
+
+def test_each_answer_gives_the_retry_what_it_said(shop: Desk, tmp_path) -> None:
+    for item, plan in ('typed', MADE), ('file', MADE), ('none', MADE), ('no', UNMADE), ('unwanted', UNMADE):
+        shop.make('pay', item, plan)
+    (tmp_path / 'result').write_text('HTTP/1.1 201\n\n{"id": 2}')
+    screen = shop.screen('op', 'resolve', answers=[
+        (ANSWER, 'yes'), (RESPONSE, '{"item": "another"}'), (ANSWER, 'yes'), (RESPONSE, '{"id": 1}'),
+        (ANSWER, 'yes'), (RESPONSE, str(tmp_path / 'result')), (ANSWER, 'yes'), ('gets 410', 'none'), (REASON, 'x'),
+        (ANSWER, 'no'), (REASON, 'x'), (ANSWER, 'unwanted'), (REASON, 'x')])
+    assert screen.status == 0 and 'contradicts the request' in screen.text
+    items = ['typed', 'file', 'none', 'no']
+    assert [shop.send(item).status for item in (*items, 'unwanted')] == [200, 201, 410, 201, 403]
+    assert [each['item'] for each in shop.made] == items
+    assert 'no write needs an operator' in shop.screen('op', 'resolve').text
+
+
+def test_no_says_when_the_gateway_sends_at_once(shop: Desk) -> None:
+    write = shop.make('ask', 'INV-1', UNMADE)
+    shop.screen('approve', answers=[('Type yes', 'yes')])
+    shop.wait(write, state='unknown')
+    assert shop.screen('op', 'resolve', '--why', 'x', answers=[(ANSWER, 'no')]).text.count('sends it at once') == 1
+    shop.wait(write, state='completed')
+    assert len(shop.made) == 1
+
+
+def test_stalled_write_gets_its_own_answers(shop: Desk) -> None:
+    write = shop.make('ask', 'INV-1', 401)
+    shop.screen('approve', answers=[('Type yes', 'yes')])
+    shop.wait(write, needs_operator=True)
+    assert 'Stalled 1 Run counterfoil op resolve' in shop.screen('status').text
+    screen = shop.screen('op', 'resolve', answers=[(ANSWER, 'yes'), (ANSWER, 'send'), (REASON, 'the key works')])
+    assert screen.status == 0 and 'not one of the answers' in screen.text
+    shop.wait(write, state='completed')
+    assert len(shop.made) == 1
+
+
+def test_search_option_runs_for_each_write(shop: Desk) -> None:
+    writes = [shop.make('pay', item, MADE) for item in ('INV-1', 'INV-2\x1b[2J')]
+    printed = json.loads(shop.pipe('op', 'resolve', writes[0].operation, '--search', '/list', '--json').stdout)
+    assert [bool(hit['response']) for hit in printed['hits']] == [True, False]
+    assert shop.pipe('op', 'resolve', '--all', '--search', '/list', '--dry-run', stdin='1\n1\n').returncode == 0
+    assert shop.pipe('op', 'resolve', '--search', '/list', stdin='').returncode == 1
+    assert shop.pipe('op', 'resolve', '--search', '/list', '--happened').returncode == 2
+    assert [shop.show(write)['state'] for write in writes] == ['unknown'] * 2
+    screen = shop.screen('op', 'resolve', '--action', 'pay', '--search', 'GET /list', answers=[(ANSWER, '1')] * 2)
+    assert screen.status == 0 and '\x1b[2J' not in screen.raw
+    assert [shop.send(each['item']).json()['id'] for each in shop.made] == [1, 2] and len(shop.made) == 2
+
+
+def test_leaving_out_the_response_is_a_choice(shop: Desk) -> None:
+    first, second, third = (shop.make('pay', f'INV-{n}', MADE) for n in range(3))
+    for words in ['op', 'show', first.operation], ['op', 'list', '--needs-operator']:
+        shown = shop.screen(*words).text
+        assert shown.count('--happened') == shown.count('--happened --response FILE') == 1
+    line = ['op', 'resolve', first.operation, '--happened', '--why', 'x']
+    assert shop.screen(*line, answers=[('gets 410', '')]).status == 1 and shop.show(first)['state'] == 'unknown'
+    assert shop.screen(*line, answers=[('gets 410', 'y')]).status == 0
+    scripted = shop.pipe('op', 'resolve', second.operation, '--happened', '--why', 'x').stdout
+    assert 'gets 410' in scripted and f'op resolve {second.operation} --happened --response FILE' in scripted
+    assert shop.screen('op', 'resolve', '--all', '--happened', '--why', 'x', answers=[('get 410', '')]).status == 1
+    assert shop.show(third)['state'] == 'unknown'
