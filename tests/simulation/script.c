@@ -71,6 +71,7 @@ const struct option_row option_rows[OPTION_COUNT] = {
 	[SILENT] = {"silent", LEVEL_ATTEMPT},
 	[SEND] = {"send", LEVEL_ATTEMPT},
 	[ERASE] = {"erase", LEVEL_ATTEMPT},
+	[REPLACE] = {"replace", LEVEL_ATTEMPT},
 	[DISMISS] = {"dismiss", LEVEL_ATTEMPT},
 	[RESEND] = {"resend", LEVEL_ATTEMPT},
 	[RESENDS] = {"resends", LEVEL_ATTEMPT},

@@ -95,6 +95,7 @@ enum option {
 	SILENT,	    /* at its TIMEOUT, the client neither cancels nor disconnects */
 	SEND,	    /* after its attempt: `op send` */
 	ERASE,	    /* likewise: `op erase` */
+	REPLACE,    /* likewise: `op resolve` with another response */
 	DISMISS,    /* likewise: `op dismiss` */
 	RESEND,	    /* of its attempt: what its second arrival meets; see enum resend_fault */
 	RESENDS,    /* likewise: so many later arrivals meet that too */

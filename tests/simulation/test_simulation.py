@@ -52,6 +52,10 @@ class Simulation(unittest.TestCase):
             for part in 'with ok: false', 'returns a page', 'an RPC error', 'a doubtful status':
                 self.assertIn(part, summary)
 
+    def test_retry_gets_a_replaced_response(self):
+        summary = self.assert_passes('--script', CASES / 'contract-replaced-response.txt', '--count', 5)
+        self.assertIn('replacement: a retry gets it', summary)
+
     def test_contract_holds(self):
         summary = self.assert_passes('--contract', '--count', 400)
         for part in ('request-differs', 'other-caller', 'key-reused', 'outcome-unknown', 'approval-denied',

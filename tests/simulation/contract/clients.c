@@ -265,8 +265,8 @@ static void take_next_job(struct sender *sender)
 
 static void end_attempt(void *argument)
 {
-	static const enum option commands[] = {APPROVE, DENY,	  CANCEL, RESOLVE, RELEASE,
-					       SEND,	FREE_KEY, ERASE,  DISMISS, EDIT};
+	static const enum option commands[] = {APPROVE,	 DENY,	CANCEL,	 RESOLVE, RELEASE, SEND,
+					       FREE_KEY, ERASE, DISMISS, EDIT,	  REPLACE};
 	struct sender *sender = argument;
 	struct client *client = sender->client;
 	struct submission *request = sender->latest;
@@ -324,6 +324,7 @@ static void on_response(void *argument)
 		contract_check_reader(request);
 		access_check_response(request);
 		erasure_check_response(request);
+		replacement_check_response(request);
 		if (!request->is_query && !is_denied_access(request))
 			contract_check_response(request);
 	}

@@ -79,6 +79,8 @@ static struct command_times *times_of(const struct command *command)
 		return &write->unlocked;
 	if (command->kind == ERASE)
 		return &command->first->erased;
+	if (command->kind == REPLACE)
+		return &write->replaced;
 	if (command->kind == FREE_KEY)
 		return &write->freed;
 	return command->kind == RESOLVE && command->value == WITHOUT_RESPONSE && !command->effect
@@ -148,6 +150,8 @@ static void confirm(struct command *command, struct str body)
 		times->confirmed = moment();
 	if (command->kind == RESOLVE && command->effect && !command->effect->recorded)
 		command->effect->recorded = moment();
+	if (command->kind == REPLACE)
+		replacement_confirm(command->effect);
 	if (command->kind == DENY || command->kind == CANCEL)
 		command->first->released = moment();
 	if (command->kind == ERASE)
@@ -179,6 +183,7 @@ static void send_command(void *argument)
 		command->first->next_send.until = 0;
 	if (command->kind == RESOLVE && command->effect) {
 		shop_reveal(command->effect);
+		command->effect->is_resolved_by_hand = true;
 		command->effect->may_lack_response |= command->value > 1;
 	}
 	ask(command, command->path, command->body, confirm);
@@ -200,6 +205,24 @@ static void decide(struct command *command, struct str approval)
 			STR_ARG(SPAN_AT(approval, "question"))));
 }
 
+static struct str response_of(const struct submission *effect, const char *mark)
+{
+	return text_of("\"response\":\"%s{\\\"id\\\":\\\"effect-%d\\\",\\\"%s\\\":1%s}%s\"",
+		       contract.has_tools ? "{\\\"content\\\":[],\\\"structuredContent\\\":" : "",
+		       effect->number, mark,
+		       effect->action->has_job ? ",\\\"stage\\\":\\\"done\\\"" : "",
+		       contract.has_tools ? "}" : "");
+}
+
+/* Also tried on the upstream's own response, which must stay. */
+static void replace(struct command *command)
+{
+	command->effect->replaced_operation = command->id;
+	prepare(command, "operations", "resolve",
+		text_of(",\"happened\":true,%s",
+			response_of(command->effect, REPLACEMENT_MARK).at));
+}
+
 /* A value over 1 supplies no response, or forbids the retry. */
 static void resolve(struct command *command)
 {
@@ -208,12 +231,7 @@ static void resolve(struct command *command)
 	if (command->effect)
 		verdict = text_of("true,\"reference\":\"effect-%d\"", command->effect->number);
 	if (command->effect && command->value == 1)
-		verdict = text_of(
-			"%s,\"response\":\"%s{\\\"id\\\":\\\"effect-%d\\\"%s}%s\"", verdict.at,
-			contract.has_tools ? "{\\\"content\\\":[],\\\"structuredContent\\\":" : "",
-			command->effect->number,
-			command->effect->action->has_job ? ",\\\"stage\\\":\\\"done\\\"" : "",
-			contract.has_tools ? "}" : "");
+		verdict = text_of("%s,%s", verdict.at, response_of(command->effect, "supplied").at);
 	prepare(command, "operations", "resolve",
 		text_of(",\"epoch\":%d,\"happened\":%s",
 			number_after(command->operation, "\"epoch\":"), verdict.at));
@@ -289,6 +307,9 @@ static void examine(struct command *command, struct str operation)
 		resolve_by_probe(command);
 	else if (kind == RESOLVE && is_unknown && is_idle)
 		resolve(command);
+	else if (kind == REPLACE && is_done && command->effect &&
+		 str_contains(operation, STR("\"kept\":true")))
+		replace(command);
 }
 
 static void choose_newest(struct command *command, struct str body)
@@ -351,7 +372,7 @@ void command_start(const struct submission *cause, enum option kind, int value)
 	if ((kind == APPROVE || kind == DENY) && !cause->action->has_approval)
 		return;
 	if (cause->result && !has_state(cause, "running") && kind != EDIT && kind != FREE_KEY &&
-	    kind != ERASE)
+	    kind != ERASE && kind != REPLACE)
 		return;
 	*command = (struct command){kind, value, cause->faults->option[HESITATE],
 				    cause->faults->option[ACCEPT], .id = operation_of(cause)};

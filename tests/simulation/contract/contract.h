@@ -215,7 +215,10 @@ struct submission {
 	/* its write */
 	int64_t recorded; /* when it was first seen to have succeeded */
 	int64_t released; /* when it was seen not to have happened */
-	struct command_times approved, denied, blocked, freed, cancelled, unlocked, erased;
+	struct command_times approved, denied, blocked, freed, cancelled, unlocked, erased,
+		replaced;
+	struct str replaced_operation;
+	bool is_resolved_by_hand;      /* an operator may have recorded its effect */
 	int64_t cancelling, unlocking; /* when the confirmed command was sent; from now() */
 	struct str examined;	       /* its operation, once the operator has read that */
 	bool is_requeued;	       /* an operator may have told the gateway to send it */
@@ -456,6 +459,12 @@ void caps_check_write(const struct submission *write);
 void caps_check_refusal(const struct submission *request);
 /* Once every write has ended: does an entry of GET /caps show what the upstream executed? */
 bool caps_agree_with(struct str entry, int account);
+
+/* replacement.c */
+
+#define REPLACEMENT_MARK "corrected"
+void replacement_confirm(struct submission *effect);
+void replacement_check_response(const struct submission *request);
 
 /* erasure.c */
 
