@@ -16,9 +16,8 @@ static const struct {
 	{"send", "To send it now:", "op send", " --why REASON"},
 	{"cancel", "To cancel it:", "op cancel", " --why REASON"},
 	{"dismiss", "Once you have dealt with it:", "op dismiss", " --why REASON"},
-	{"resolve", "To look it up and decide, in a terminal:", "op resolve", "", WITH_RESPONSE},
-	{"resolve", "If it succeeded, with the result for its retry in FILE:", "op resolve",
-	 " --happened --response FILE --why REASON", WITH_RESPONSE},
+	{"resolve", "If it succeeded (in a terminal, op resolve alone can find the response):",
+	 "op resolve", " --happened --response FILE --why REASON", WITH_RESPONSE},
 	{"resolve", "If it succeeded:", "op resolve", " --happened --why REASON", WITHOUT_RESPONSE},
 	{"resolve", "If it ended without effect:", "op resolve", " --did-not --why REASON"},
 };

@@ -194,11 +194,11 @@ def test_supplied_response_without_a_state_is_followed_or_refused(start_gate, ap
     api.plan('/deploy', drop())
     api.always('/jobs/7', said({'status': 'failed'}, works=False))
     id = deploy(gate).operation
-    text = advice(gate, id)
+    line = [response if word == 'FILE' else word for word in printed(advice(gate, id), '--happened')]
     response.write_text('{"id": "d1"}')
-    assert 'cannot follow' in command(*printed(text, '--happened'), '--response', response).stderr
+    assert 'cannot follow' in command(*line).stderr
     response.write_text('HTTP/1.1 202 Accepted\nLocation: /jobs/7\n\n')
-    paste(text, '--happened', '--response', response)
+    assert command(*line).returncode == 0
     wait_state(gate, id, 'failed')
     assert (deploy(gate).status, api.effects()) == (201, 2)
 

@@ -35,7 +35,15 @@ def listed(host: Host, *options: str) -> list[str]:
 def asks_for_operator(host: Host) -> bool:
     ran = host.run('status')
     assert ran.returncode == 0, ran.stderr
-    return 'needs-operator' in ran.stdout
+    return 'op resolve' in ran.stdout
+
+
+def test_status_counts_a_call_that_was_sent_again(host: Host) -> None:
+    client = connect(host, '0s')
+    for n in 1, 1, 2:
+        client.receive(client.begin(n=n, reply=ERROR))
+    said = host.run('status').stdout
+    assert host.effects() == 3 and '1 write may have been made twice' in said and 'no action' not in said
 
 
 @pytest.mark.every_case
@@ -49,12 +57,12 @@ def test_errors_stay_searchable_and_pause_nothing(host: Host, hold: str) -> None
     unknown = listed(host, '--state', 'unknown')
     shown = json.loads(host.run('op', 'show', unknown[0], '--json').stdout)
     assert len(unknown) == 6 and (shown['needs_operator'], shown['unblocked_by']) == (False, 'tool_error')
-    assert 'for a duplicate: the tool returned an error' in host.run('op', 'show', unknown[0]).stdout
+    assert 'No action is needed: the tool returned an error' in host.run('op', 'show', unknown[0]).stdout
     for step in lambda: None, client.close, host.stop_gateway:
         step()
         assert not asks_for_operator(host) and not listed(host, '--needs-operator')
     status = json.loads(host.run('status', '--json').stdout)
-    assert (status['unblocked'], status['may_be_repeated']) == (6, 5)
+    assert (status['unblocked'], status['may_be_repeated']) == (6, 0)
     assert host.run('op', 'resolve', unknown[0], '--did-not', '--why', 'checked').returncode == 0
 
 
