@@ -166,8 +166,8 @@ static const char *check(const struct command_call *call, int64_t *out_epoch)
 	if (is_interactive(call))
 		return check_interactive(call);
 	if (call->operand_count ? has_filter(call) : !has_filter(call) && !options[OPT_PROBE])
-		return "give either operation IDs, or a filter such as --action or --all; only a "
-		       "terminal is asked about each write";
+		return "give either operation IDs, or a filter such as --action or --all. Outside "
+		       "a terminal, op list --needs-operator prints each write's commands";
 	if (options[OPT_PROBE] &&
 	    (options[OPT_HAPPENED] || options[OPT_DID_NOT] || options[OPT_REFERENCE]))
 		return "--probe finds the outcome itself; leave out --happened, --did-not and "

@@ -93,9 +93,9 @@ def test_outage_warns_once_for_each_write_and_is_bounded(start_gate: Start, upst
     first = send(gate).operation
     [line] = eventually(lambda: logged(gate, 'operation-needs-operator'))
     assert (line['level'], line['operation'], line['action']) == ('warning', first, 'mail')
-    assert f'counterfoil op resolve {first}' in line['next'] and '--needs-operator' in status(gate)[0]
+    assert f'counterfoil op resolve {first}' in line['next'] and 'op resolve' in status(gate)[0]
     assert command('op', 'resolve', first, '--happened', '--why', 'found', '--data', gate.data).returncode == 0
-    assert '--needs-operator' not in status(gate)[0]
+    assert 'op resolve' not in status(gate)[0]
     stranded = {send(gate, to=f'user-{number}').operation for number in range(25)}
 
     def accounted_for() -> bool:

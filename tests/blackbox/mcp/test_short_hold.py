@@ -40,7 +40,7 @@ def asks_for_operator(host: Host) -> bool:
 
 def test_status_counts_a_call_that_was_sent_again(host: Host) -> None:
     client = connect(host, '0s')
-    for n in 1, 1, 2:
+    for n in 1, 1, 1, 2:  # the first repeat is refused
         client.receive(client.begin(n=n, reply=ERROR))
     said = host.run('status').stdout
     assert host.effects() == 3 and '1 write may have been made twice' in said and 'no action' not in said

@@ -181,7 +181,7 @@ def test_calls_that_a_crash_interrupted_need_an_operator(host):
     eventually(lambda: [outcome(client.call(tool, NO_WAIT, hold=1)) for tool in keys] == ['unknown'] * 3)
     shown = [json.loads(host.run('op', 'show', id, '--json').stdout) for id in ids]
     assert [each['needs_operator'] for each in shown] == [True] * 3
-    assert re.search(r'Unknown +3\n.*--needs-operator', host.run('status').stdout) and host.effects() == 3
+    assert re.search(r'Unknown +3\n.*op resolve', host.run('status').stdout) and host.effects() == 3
 
 
 def test_environment_is_not_stored(host):

@@ -137,7 +137,7 @@ def test_two_local_and_two_remote_servers(host, shops, upstream, tmp_path_factor
     assert shops['token'].ask('/state')['orders'][0] == ['a', 'test']
     assert shops['oauth'].ask('/state')['grants'] == ['code']
 
-    assert 'operator' not in host.run('status').stdout
+    assert 'op resolve' not in host.run('status').stdout
     assert not json.loads(host.run('op', 'list', '--needs-operator', '--json').stdout)['operations']
     assistant.close()
     assert host.run('mcp', 'uninstall', '--yes').returncode == 0 and file.read_text() == original
@@ -183,7 +183,7 @@ def test_a_call_whose_stream_is_lost_fails_at_once_and_can_be_repeated(host, sho
     eventually(lambda: shop.ask('/state')['orders'])
     shop.ask('/cut', b'')
     eventually(lambda: json.loads(host.run('op', 'list', '--state', 'unknown', '--json').stdout)['operations'])
-    assert 'operator' not in host.run('status').stdout
+    assert 'op resolve' not in host.run('status').stdout
     assert [outcome(assistant.request('shop/order', input={'item': 'a'})) for _ in range(2)] == [
         'possible-repeat', 'created']
     assert len(shop.ask('/state')['orders']) == 2
