@@ -179,10 +179,11 @@ static const char *const storage_outlines[] = {
 	"; attempt edit=1|2|4|8|16|32|64 backoff=20; attempt change=1|2|3|6|7",
 
 	/* A response is replaced, perhaps after a replay has cached it. */
-	ANY "by_item|by_client_key|spent|queued; attempt lose_response|lose_response|backoff resolve=1"
-	" backoff=60; attempt; attempt replace backoff=0|20|20 crash=0|0|0|5; attempt backoff=20; attempt",
-	"client http; step by_client_key; attempt lose_response resolve=1 backoff=60; attempt; attempt"
-	"; attempt replace backoff=20; attempt; attempt",
+	ANY "by_item|by_client_key|spent|queued"
+	"; attempt lose_response|lose_response|backoff resolve=1 backoff=60; attempt"
+	"; attempt replace backoff=0|20|20 crash=0|0|0|5; attempt backoff=20; attempt",
+	"client http; step by_client_key; attempt lose_response resolve=1 backoff=60"
+	"; attempt; attempt; attempt replace backoff=20; attempt; attempt",
 
 	/* A response waits for the store, and a retry may arrive meanwhile. */
 	"client http|http|remote|mcp store_server"
