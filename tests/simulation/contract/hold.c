@@ -103,10 +103,9 @@ static bool is_newest_unknown(const struct submission *write, const struct submi
 			return false;
 	}
 	return write->after.lost && write->arrivals == 1 && !write->is_revealed &&
-	       write->arrived < request->arrived && !write->after.stopped.is_sent &&
-	       !write->freed.is_sent && !is_other_caller(write, request, POSSIBLY) &&
-	       had_setting(write, CERTAINLY) && !(request->some_file & NO_SETTING) &&
-	       !contract.has_jumped;
+	       !request->arrived && !write->after.stopped.is_sent && !write->freed.is_sent &&
+	       !is_other_caller(write, request, POSSIBLY) && had_setting(write, CERTAINLY) &&
+	       !(request->some_file & NO_SETTING) && !contract.has_jumped;
 }
 
 void hold_check_refusal(const struct submission *request)
@@ -117,7 +116,8 @@ void hold_check_refusal(const struct submission *request)
 	for_each_submission (each) {
 		may_be_due |= has_same_key(each, request, POSSIBLY) &&
 			      hold_may_have_passed(each, request);
-		if (each->arrivals && str_equal(each->operation, request->operation))
+		if ((each->arrivals && str_equal(each->operation, request->operation)) ||
+		    (has_same_key(each, request, CERTAINLY) && is_newest_unknown(each, request)))
 			write = each;
 	}
 	count("hold: a tool call is refused once");

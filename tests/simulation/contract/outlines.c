@@ -261,6 +261,14 @@ static const char *const finish_outlines[] = {
 	"client http file=0|16384|32768 caps=0|1|2; step " HELD UNKNOWN
 	"edit=0|16384|32768 backoff=50|300; attempt approve backoff=50|300",
 
+	/* A tool's error is followed by calls that overlap, give up or meet a crash. */
+	"client remote|mcp file=32768|32768|0; step " HELD
+	"; attempt approve fail_before|fail_after|fail_after=2 latency=0|40|80 backoff=0|5|30|300"
+	"; attempt approve timeout=0|0|10 crash=0|0|0|5|300 backoff=0|40",
+	"client mcp file=32768; step held keyless"
+	"; attempt fail_before|fail_after latency=40|80 backoff=5"
+	"; client mcp same_account; step * keyless pause=20|90|110|170",
+
 	/* The earlier operation is resolved, before or after another has followed it. */
 	HOLDER HELD UNKNOWN "resolve=1|1|2 hesitate=0|120|400 backoff=0|50|300"
 	"; attempt approve backoff=0|400",
