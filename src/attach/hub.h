@@ -23,6 +23,7 @@ struct attach_hub {
 	char data[PATH_MAX];	   /* the canonical data directory */
 	atomic_uint session_count; /* of runs and stdio clients */
 	struct list reports;	   /* on the worker */
+	struct list calls;	   /* likewise: struct enclosing_call */
 
 	/* record.c, on the worker */
 	unsigned run_count;

@@ -202,6 +202,7 @@ void attach_listener_init(struct attach_listener *listener, struct gate *gate)
 		.sweeper.sweep = sweep,
 	};
 	list_init(&listener->hub.reports);
+	list_init(&listener->hub.calls);
 	if (!realpath(data, listener->hub.data))
 		snprintf(listener->hub.data, sizeof(listener->hub.data), "%s", data);
 	run_record_identify_gateway(gate, listener->hub.data);

@@ -57,7 +57,8 @@ struct interception {
 	struct run_report *report;
 	struct run_history *history;
 	struct run_coverage *coverage;
-	bool has_request; /* until then it counts in report->connecting */
+	struct list *calls; /* of struct enclosing_call; NULL on the proxy listener */
+	bool has_request;   /* until then it counts in report->connecting */
 	void (*on_first_request)(const struct interception *interception);
 };
 

@@ -544,6 +544,10 @@ void problem_message(struct buf *out, const struct problem_facts *facts)
 	struct str lead = str_from(lead_of(facts)), rest = str_from(facts->detail);
 	struct buf titled;
 
+	if (facts->brief) {
+		buf_append_str(out, str_from(facts->brief));
+		return;
+	}
 	if (!lead.len) {
 		write_titled(out, facts);
 		return;
@@ -648,6 +652,10 @@ void problem_write_fields(struct json_writer *json, const struct problem_facts *
 
 	snprintf(type, sizeof(type), "urn:counterfoil:problem:%s", kind->slug);
 	json_pair(json, "type", str_from(type));
+	if (facts->brief && !facts->is_graphql) {
+		json_pair(json, "message", str_from(facts->brief));
+		return;
+	}
 	json_pair(json, "title", str_from(kind->title));
 	json_name(json, "status");
 	json_integer(json, problem_status(facts));

@@ -136,6 +136,7 @@ struct problem_facts {
 	bool is_query;	    /* it answers the status API, so it refuses no write */
 	bool prefers_json;  /* error_format: json */
 	const char *lead;   /* what happened, and what the caller should do; NULL: the kind's own */
+	const char *brief;  /* the whole message, for a model behind an MCP server; or NULL */
 	bool ends_by_itself;  /* it refuses a tool call, and needs no operator */
 	int64_t finish_by_ms; /* the gateway finishes the write until then, without a retry; or 0 */
 };

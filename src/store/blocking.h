@@ -37,7 +37,16 @@ enum { BLOCKING_KIND_SHIFT = 32, BLOCKING_TIME_SHIFT = 35, BLOCKING_UNIT_MS = 10
 #define BLOCKING_SUPERSEDED (UINT64_C(1) << 36) /* an equal write succeeded after it */
 #define BLOCKING_FOLLOWS    (UINT64_C(1) << 37) /* it has an alias_followed_write() */
 
+/* See record_is_in_call(). */
+#define BLOCKING_IN_CALL (UINT64_C(1) << 38)
+
 struct store_blocking blocking_of(const struct store_operation *record);
+
+/*
+ * A wrapped server sent it during a tool call, under a profile's own protection. It never needs an
+ * operator: a probe decides it, or else it has a `hold` of 0. Reads origin.flags.
+ */
+bool record_is_in_call(const struct store_operation *record);
 
 /* It is unknown and needs no operator, but is not purged. Reads state and origin.flags. */
 bool record_is_superseded(const struct store_operation *record);

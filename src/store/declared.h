@@ -79,6 +79,7 @@ struct store_declared {
 	int64_t settle_ms; /* with that: of the action's probe; or 0 */
 	bool has_hold;	   /* the action has unique.hold, */
 	int64_t hold_ms;   /* of this length */
+	bool is_in_call;   /* with a hold of 0: see record_is_in_call() */
 
 	enum declared_step step;
 	int64_t seen; /* `found` of the claim that the step was decided from */

@@ -125,6 +125,8 @@ static const char *unblocked_text(struct str unblocked_by)
 		return "an operator allowed a repeat, and it is now an operation of its own";
 	if (str_equal(unblocked_by, STR("later_success")))
 		return "an equal write succeeded after it, as unique.hold allows";
+	if (str_equal(unblocked_by, STR("tool_call")))
+		return "a tool call sent it, so its probe or the next identical call decides";
 	if (str_equal(unblocked_by, STR("tool_error")))
 		return "the tool returned an error, and a retry is sent after unique.hold";
 	return "the repeat window has passed, so an identical request runs";

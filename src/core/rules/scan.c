@@ -240,6 +240,34 @@ static bool shows_request(const struct page *page, const struct json_value *item
 	       str_starts_with(field->string, input->marked_text);
 }
 
+static bool is_equal_and_newer(const struct page *page, const struct json_value *item)
+{
+	const struct inquiry_input *input = page->input;
+	const struct json_value *sent =
+		input->request ? json_at(input->request, input->marker->rule.at) : NULL;
+	const struct json_value *shown = json_at(item, page->rule->marker);
+	struct instant created;
+
+	if (!time_at(page, item, page->rule->created, &created) ||
+	    created.latest_ms < input->sent_ms + input->clock_offset_ms)
+		return false;
+	if (sent && sent->type == JSON_STRING &&
+	    !request_marker_is_same_text(
+		    sent->string, shown && shown->type == JSON_STRING ? shown->string : STR("")))
+		return false;
+	return resemblance_of_fields(page->rule, input->request, item) != SAME_DIFFERENT &&
+	       resemblance_of(page->rule, input, item, page->scratch) == RESEMBLANCE_CLOSE;
+}
+
+static void read_equal_item(const struct page *page, const struct json_value *item)
+{
+	struct scan_candidate next = {.id = STR(""), .is_exact = true};
+
+	if (!page->scan->candidate.body.len && is_equal_and_newer(page, item) &&
+	    json_canonical_str(item, page->scratch, &next.body) == 0)
+		keep_candidate(page->scan, next);
+}
+
 static void read_item(const struct page *page, const struct json_value *item)
 {
 	const struct request_marker *marker = page->input->marker;
@@ -546,7 +574,8 @@ bool scan_page(struct scan *scan, const struct inquiry_input *input, struct aren
 	seen = scan->pager.offset + count;
 	check_order(&page);
 	for (size_t i = 0; i < count; i++)
-		read_item(&page, page.response.items->array.items[i]);
+		(input->marker->value.len ? read_item : read_equal_item)(
+			&page, page.response.items->array.items[i]);
 	progress = scan_pager_advance(&scan->pager, &page.response, scan->mem);
 	check_envelope(&page, seen, progress == SCAN_END);
 	has_ended = progress == SCAN_END || (progress != SCAN_DETACHED && has_seen_enough(&page));

@@ -5,6 +5,9 @@
  * Found needs the oldest item that carries the marker, because other writers can copy it. Absent
  * needs a list that is declared consistent and was read, without a gap, to its end or back to the
  * first attempt, and no unmarked item that may be the write. Everything else is inconclusive.
+ *
+ * With an empty marker, it finds an item that equals the request and is not older. That is no
+ * proof.
  */
 #ifndef CORE_SCAN_H
 #define CORE_SCAN_H

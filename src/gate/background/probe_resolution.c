@@ -79,7 +79,7 @@ static const char *reason_of(const struct trial *trial)
 		       "that command again with the same options";
 	if (record_is_superseded(&trial->found.operation))
 		return "an equal write succeeded after it, so check the upstream for a duplicate";
-	if (trial->found.operation.has_hold)
+	if (trial->found.operation.has_hold && !record_is_in_call(&trial->found.operation))
 		return "an action with `hold` has no probe; its client's retry is sent after that "
 		       "time";
 	return trial->policy.action && trial->policy.action->probe.get.len

@@ -25,6 +25,7 @@
 #include "gate/peers_status.h"
 #include "gate/project.h"
 #include "gate/tap.h"
+#include "store/blocking.h"
 
 #include <stdlib.h>
 #include <sys/param.h>
@@ -620,6 +621,11 @@ static struct str settled_doubt(const struct trial *trial)
 	if (!trial->asked_ms || trial->ask.verdict != INQUIRY_DOUBT || trial->ask.had_no_turn ||
 	    trial->throttled_ms || trial->found.operation.job.accepted_ms ||
 	    trial->asked_ms < next_settled_ms(&facts))
+		return STR("");
+	/* A doubt lets such a write be repeated, but the next probe may get through. */
+	if (record_is_in_call(&trial->found.operation) &&
+	    (!trial->ask.status || trial->ask.status == 408 || trial->ask.status == 429 ||
+	     trial->ask.status >= 500))
 		return STR("");
 	why.len -= str_ends_with(why, STR("."));
 	return why;

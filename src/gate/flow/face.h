@@ -42,6 +42,11 @@ struct request_input {
 	struct intercepted *intercepted; /* the HTTP face's; NULL outside a run */
 	int64_t intake;			 /* see store_command */
 
+	/* During a tool call of its sender; see declared/enclosing_call.h. */
+	struct list *calls; /* otherwise NULL */
+	struct str calls_run;
+	unsigned call_count;
+
 	/* What a tool call's stored version 1 keys were made of; see flow/stored_v1/lookups.c. */
 	struct {
 		struct str server;	  /* empty: that of its action */

@@ -41,7 +41,7 @@ static const struct flow_step flow[STEP_COUNT] = {
 	[STEP_RECOGNISE] = WAITS(recognise,   TO(CLAIM) | TO(ANSWER)),
 	[STEP_CLAIM]     = WAITS(claim,       TO(LOOKUP) | TO(SEND) | TO(WAIT) | TO(FIND_OUT) |
 					      TO(REPLACE) | TO(QUEUED) | TO(CHECK) | TO(APPROVE) |
-					      TO(RECLAIM) | TO(CLAIM) |
+					      TO(RECLAIM) | TO(CLAIM) | TO(SCAN) |
 					      TO(ADMIT) | TO(REVIEW) | TO(PAUSE) | TO(ANSWER)),
 	[STEP_ADMIT]     = WAITS(admit,       TO(CLAIM) | TO(ANSWER)),
 	[STEP_RECLAIM]   = WAITS(reclaim,     TO(CLAIM)),
@@ -59,6 +59,7 @@ static const struct flow_step flow[STEP_COUNT] = {
 					      TO(RECOVER) | TO(FINISH)),
 	[STEP_PAUSE]     = WAITS(pause,       TO(SETTLE) | TO(CLAIM)),
 	[STEP_RECOVER]   = WAITS(recover,     TO(ANSWER)),
+	[STEP_SCAN]      = WAITS(scan,        TO(ANSWER)),
 	[STEP_REVIEW]    = {"review", step_review, step_review, TO(ANSWER)},
 	[STEP_DELIVER]   = WAITS(deliver,     TO(ANSWER) | TO(FINISH)),
 	[STEP_ANSWER]    = WAITS(answer,      TO(FINISH) | TO(PAUSE)),

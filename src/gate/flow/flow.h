@@ -14,7 +14,8 @@
  * place of pipe for server-sent events. reclaim leaves the waiter list and claims again. recover
  * lets the sender wait for one probe after settle. admit follows a claim that met a pause. review
  * lets a run's report read the store before a replay. deliver may come before answer and finish, to
- * store whether a client gets the result of a write that is unique per content.
+ * store whether a client gets the result of a write that is unique per content. scan looks for an
+ * unmarked write, for a refusal to quote.
  *
  * A step does its part and says where to go; one that has to wait says so, and whoever wakes
  * it calls flow_wake() and does nothing else. The machine refuses a move that the table does
@@ -47,6 +48,7 @@ enum step {
 	STEP_SETTLE,
 	STEP_PAUSE,
 	STEP_RECOVER,
+	STEP_SCAN,
 	STEP_REVIEW,
 	STEP_DELIVER,
 	STEP_ANSWER,
@@ -101,6 +103,8 @@ enum step step_pause_start(struct request *request);
 enum step step_pause_finish(struct request *request);
 enum step step_recover_start(struct request *request);
 enum step step_recover_finish(struct request *request);
+enum step step_scan_start(struct request *request);
+enum step step_scan_finish(struct request *request);
 enum step step_review(struct request *request);
 enum step step_deliver_start(struct request *request);
 enum step step_deliver_finish(struct request *request);

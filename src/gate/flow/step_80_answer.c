@@ -6,6 +6,7 @@
  * client's socket has taken it all, or the client has gone.
  */
 #include "gate/flow/declared/declared.h"
+#include "gate/flow/declared/enclosing_call.h"
 #include "gate/flow/declared/promise.h"
 #include "gate/flow/declared/wording.h"
 #include "gate/flow/inbox.h"
@@ -65,6 +66,7 @@ enum step step_answer_start(struct request *request)
 	if (!promise_add_to_answer(request))
 		relay_upstream_error(request);
 	wording_complete(request, &request->result);
+	enclosing_call_note(request);
 	inbox_acknowledge(request);
 	if (request->role == AS_SENDER || request->relays_own_attempt)
 		request->result.first_headers = buf_str(&request->forward.first_headers);

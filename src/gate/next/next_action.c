@@ -106,7 +106,11 @@ int64_t next_hold_end_ms(const struct policy *policy, const struct store_operati
 
 static bool is_sent_after_hold(const struct next_facts *facts)
 {
-	return next_hold_end_ms(&facts->policy, facts->operation) != 0;
+	const struct store_operation *write = facts->operation;
+
+	if (write->state == STATE_UNKNOWN && record_is_in_call(write))
+		return facts->policy.action && !write->is_followed && !next_probe_may_decide(facts);
+	return next_hold_end_ms(&facts->policy, write) != 0;
 }
 
 /* The gateway never resends these by itself, so a client that only polls would wait for ever. */
@@ -455,6 +459,8 @@ static enum next_exemption exemption_of(const struct next_facts *facts)
 									     : EXEMPT_NONE;
 	if (record_is_superseded(write))
 		return EXEMPT_LATER_SUCCESS;
+	if (record_is_in_call(write))
+		return EXEMPT_TOOL_CALL;
 	if (blocking_of(write).kind == BLOCKING_IDEMPOTENT)
 		return EXEMPT_IDEMPOTENT;
 	return blocking_of(write).kind == BLOCKING_REPEATED ? EXEMPT_REPEATED
@@ -648,7 +654,7 @@ bool next_may_resend_after_probe(const struct next_facts *facts)
 	struct str unused;
 
 	if (!action || action->rejects_repeat == REJECTS_NO_REPEAT || !has_request_to_send(facts) ||
-	    !recovery_record_read(write->probe).marker.len ||
+	    write->is_followed || !recovery_record_read(write->probe).marker.len ||
 	    plan_question(&facts->policy, write, &unused))
 		return false;
 	return is_requested(facts) ||
@@ -710,6 +716,20 @@ bool next_can_probe(const struct next_facts *facts)
 
 	return action && action->probe.get.len &&
 	       (has_search(facts->operation) || facts->expects_late_probe);
+}
+
+/* An outage leaves no doubt on record, so it counts only once an operator would be notified. */
+bool next_probe_may_decide(const struct next_facts *facts)
+{
+	const struct store_operation *write = facts->operation;
+	int64_t overdue_ms = facts->now_ms - next_settled_ms(facts);
+	struct str unused;
+
+	if (!next_can_probe(facts) || plan_question(&facts->policy, write, &unused))
+		return false;
+	if (overdue_ms >= facts->policy.settings->notify.unknown_after_ms)
+		return false;
+	return !write->probe_doubt.len || will_send(facts) == SEND_PLANNED;
 }
 
 bool next_keeps_late_probe(const struct store_operation *operation)

@@ -92,6 +92,7 @@ enum next_send {
 enum next_exemption {
 	EXEMPT_NONE,
 	EXEMPT_TOOL_ERROR,
+	EXEMPT_TOOL_CALL, /* a server sent it during one */
 	EXEMPT_LATER_SUCCESS,
 	EXEMPT_IDEMPOTENT,
 	EXEMPT_REPEATED,
@@ -167,6 +168,10 @@ static inline bool next_is_by_gateway(enum next_step step)
 /* Parts of that decision. The reconciler checks them again just before it sends, or to back off. */
 
 bool next_can_probe(const struct next_facts *facts);
+
+/* May a probe still decide this unknown write? If not, one from a tool call is left to its retry.
+ */
+bool next_probe_may_decide(const struct next_facts *facts);
 
 /*
  * Whether a scheduled attempt uses a probe that was added after the write. An edit of the file

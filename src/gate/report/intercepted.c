@@ -4,6 +4,7 @@
 #include "core/path.h"
 #include "core/path_mask.h"
 #include "core/rules/mask.h"
+#include "gate/flow/declared/enclosing_call.h"
 #include "gate/flow/declared/wording.h"
 #include "gate/flow/secret_path.h"
 #include "gate/operations.h"
@@ -42,6 +43,7 @@ void intercepted_begin(struct request *request)
 	}
 	own->interception = interception;
 	request->input.intercepted = own;
+	enclosing_call_find(request, interception->calls, interception->run);
 	coverage_use_action(interception->coverage, request->policy.action);
 	atomic_fetch_add(&interception->counters->writes, 1);
 }

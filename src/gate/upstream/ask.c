@@ -288,7 +288,7 @@ static struct inquiry_input input_of(const struct ask *ask, struct str headers, 
 		.query =
 			str_from_index(ask->request.target, str_find(ask->request.target, '?') + 1),
 		.is_completed = is_completed(ask),
-		.marker = ask->marker.value.len ? &ask->marker : NULL,
+		.marker = ask->marker.value.len || ask->seeks_equal_item ? &ask->marker : NULL,
 		.marked_text = ask->marked_text,
 		.now_ms = now_ms,
 		.clock_offset_ms = ask->freshness.clock_offset_ms,
@@ -436,6 +436,10 @@ static bool recall_marker(struct ask *ask)
 			 (ask->only_reads || ask->inquiry == &ask->policy->action->probe) &&
 			 recovery_record_read(ask->operation->probe).marker.len;
 
+	if (ask->seeks_equal_item) {
+		ask->marker = (struct request_marker){.rule = ask->policy->action->marker};
+		return true;
+	}
 	if (is_marked ? marking_recall(ask->operation, &ask->request, ask->mem, &ask->marker,
 				       &ask->marked_text)
 		      : !ask->inquiry->scan.is_declared)

@@ -42,6 +42,7 @@ struct ask {
 	uint64_t account;	      /* see struct call */
 	struct other_results *others; /* see other_results.h; or NULL */
 	bool only_reads; /* no verdict: found_body becomes the decoded response, if there is one */
+	bool seeks_equal_item; /* a scan for an operation without a marker; see scan.h */
 	void *owner;
 	void (*done)(struct ask *ask); /* once, never inside ask_start() */
 

@@ -21,6 +21,21 @@ static void on_timeout(struct loop_timer *timer)
 		     "The server did not respond within mcp.timeout.");
 }
 
+/* Lets the server's own HTTP writes find the tool call. */
+static void enclose(struct mcp_session *session, struct mcp_rpc *rpc)
+{
+	int64_t now_us = env_monotonic_us(session->loop->env);
+
+	if (!session->hello.own_run[0] || !(rpc->is_write || (rpc->call && rpc->call->tool.len)))
+		return;
+	rpc->enclosing =
+		(struct enclosing_call){.run = str_from(session->hello.own_run),
+					.sent_us = now_us,
+					.ends_us = (rpc->call ? rpc->call->began_us : now_us) +
+						   1000 * mcp_settings(session)->mcp.wait_ms};
+	list_append(&session->hub->attach->calls, &rpc->enclosing.link);
+}
+
 void mcp_rpc_begin(struct mcp_session *session, struct mcp_rpc *rpc, int64_t timeout_ms)
 {
 	rpc->session = session;
@@ -33,6 +48,7 @@ void mcp_rpc_begin(struct mcp_session *session, struct mcp_rpc *rpc, int64_t tim
 		rpc->id_key = arena_str(&rpc->envelope->mem, rpc->call->id_key);
 	}
 	list_append(&session->rpcs, &rpc->link);
+	enclose(session, rpc);
 	loop_timer_init(&rpc->timeout, on_timeout);
 	loop_timer_init(&rpc->question, mcp_waiters_hold);
 	rpc->progress_token = 0;
@@ -113,6 +129,8 @@ void mcp_rpc_drop(struct mcp_rpc *rpc)
 		mcp_remote_drop(rpc->fetch);
 	mcp_channel_withdraw(&rpc->session->server, &rpc->ticket);
 	list_remove(&rpc->link);
+	if (rpc->enclosing.run.len)
+		list_remove(&rpc->enclosing.link);
 	loop_timer_cancel(&rpc->timeout);
 	loop_timer_cancel(&rpc->question);
 	buf_fini(&rpc->held);

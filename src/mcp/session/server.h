@@ -5,6 +5,7 @@
 #include "base/lease.h"
 #include "config/mcp.h"
 #include "core/operation.h"
+#include "gate/flow/declared/enclosing_call.h"
 #include "gate/run_report.h"
 #include "mcp/process/channel.h"
 
@@ -49,12 +50,13 @@ struct mcp_rpc {
 	struct mcp_envelope *envelope; /* while it is pending at an intercepted server */
 	struct buf held;	       /* params that wait for the handshake and the catalog */
 	bool has_listed;
-	int64_t progress_token;	    /* its digest, as the server got it; or 0 */
-	struct loop_timer question; /* runs while the server waits for the client's response */
-	struct str question_key;    /* the id of that request, at an intercepted server */
-	bool is_stopped;	    /* by the user */
-	void *tapped;		    /* set by a drill's tap, which then gets the response */
-	bool is_delayed;	    /* that tap has taken over `timeout` and `held` */
+	int64_t progress_token;		 /* its digest, as the server got it; or 0 */
+	struct loop_timer question;	 /* runs while the server waits for the client's response */
+	struct str question_key;	 /* the id of that request, at an intercepted server */
+	struct enclosing_call enclosing; /* of a tool call whose server is intercepted */
+	bool is_stopped;		 /* by the user */
+	void *tapped;			 /* set by a drill's tap, which then gets the response */
+	bool is_delayed;		 /* that tap has taken over `timeout` and `held` */
 };
 
 /* rpc.c. `done` runs once, and never inside these calls. A timeout of 0 means none. */

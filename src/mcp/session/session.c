@@ -12,6 +12,7 @@
 #include "mcp/protocol/headers.h"
 #include "mcp/session/intercepted.h"
 #include "mcp/session/record.h"
+#include "mcp/session/server_writes.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -82,6 +83,8 @@ bool mcp_call_respond(struct mcp_call *call, const char *kind, struct str value)
 		return false;
 	call->is_closed = true;
 	call->may_be_cancelled = false;
+	if (!call->rpc.session) /* the server has responded */
+		value = mcp_server_writes_present(call, is_error, value);
 	if (is_error)
 		value = mcp_adapt_error(call, value);
 	else if (!call->session->run)

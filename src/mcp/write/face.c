@@ -4,6 +4,7 @@
 #include "core/path_mask.h"
 #include "mcp/session/intercepted.h"
 #include "mcp/session/named.h"
+#include "mcp/session/server_writes.h"
 #include "net/receipt.h"
 
 #include <ctype.h>
@@ -230,7 +231,8 @@ static bool relays_error(const struct request *request)
 {
 	const struct mcp_call *call = request->owner;
 
-	return call->response_kind || (call->http && call->http->relayed.status);
+	return (call->response_kind && !mcp_server_writes_tell(call)) ||
+	       (call->http && call->http->relayed.status);
 }
 
 static const struct face face = {

@@ -9,6 +9,7 @@ sources += files(
   'report.c',
   'result.c',
   'sender.c',
+  'server_writes.c',
   'stop.c',
   'stored_v1/identity.c',
   'transport.c',

@@ -61,13 +61,12 @@ static int64_t age_ms(const struct request *request)
 	return MAX(env_wall_ms(request->loop->env) - made_ms, 0);
 }
 
-static void write_age(struct buf *out, const struct request *request)
+static void write_age(struct buf *out, int64_t ms)
 {
 	static const struct {
 		const char *name;
 		int64_t ms;
 	} units[] = {{"day", 86400000}, {"hour", 3600000}, {"minute", 60000}, {"second", 1000}};
-	int64_t ms = age_ms(request);
 	size_t i = 0;
 
 	while (units[i].ms > 1000 && ms < 2 * units[i].ms)
@@ -118,7 +117,7 @@ static struct str as_error(struct mcp_call *call, struct str result, struct str 
 
 	buf_init(&text, TEXT_MAX);
 	buf_printf(&text, "This write was already made ");
-	write_age(&text, call->request);
+	write_age(&text, age_ms(call->request));
 	buf_printf(&text, ", so this call was not sent.");
 	write_consequences(&text, call->request);
 	buf_printf(&text, " Counterfoil reports this as an error only because the tool's output "
@@ -162,7 +161,7 @@ static struct str tell_model(struct mcp_call *call, struct str result, struct st
 	buf_init(&text, TEXT_MAX);
 	buf_printf(&text, "This call was not sent. Counterfoil returns the result of an earlier "
 			  "call, from ");
-	write_age(&text, call->request);
+	write_age(&text, age_ms(call->request));
 	buf_printf(&text, ".");
 	write_consequences(&text, call->request);
 	note = editor_take(editor, &text);
@@ -171,6 +170,32 @@ static struct str tell_model(struct mcp_call *call, struct str result, struct st
 	    (noted.len == result.len || !fits_schema(call, SPAN_AT(noted, "structuredContent"))))
 		return as_error(call, result, stored);
 	return add_to_content(editor, noted, note);
+}
+
+struct str mcp_notice_prepend(struct mcp_call *call, struct str result, struct str text)
+{
+	struct str noted = add_to_structure(&call->editor, result, text);
+
+	if (mcp_notice_is_for_model(call) && noted.len != result.len &&
+	    fits_schema(call, SPAN_AT(noted, "structuredContent")))
+		result = noted;
+	return add_to_content(&call->editor, result, text);
+}
+
+/* The call may have made other writes, so it never becomes an error. */
+struct str mcp_notice_mark_server_replay(struct mcp_call *call, struct str result)
+{
+	const struct enclosing_call *notes = &call->rpc.enclosing;
+	struct buf text;
+
+	buf_init(&text, TEXT_MAX);
+	buf_printf(&text,
+		   "A write of this call%s was not sent. Counterfoil returns the result of an "
+		   "earlier call, from ",
+		   notes->is_shared ? " or a parallel one" : "");
+	write_age(&text, MAX(env_wall_ms(call->session->loop->env) - notes->replayed_ms, 0));
+	buf_printf(&text, ". That write was made once.");
+	return mcp_notice_prepend(call, result, editor_take(&call->editor, &text));
 }
 
 struct str mcp_notice_append(struct mcp_call *call, struct str result, struct str text)

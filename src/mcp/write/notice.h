@@ -16,4 +16,10 @@ bool mcp_notice_is_for_model(const struct mcp_call *call);
  */
 struct str mcp_notice_mark_replay(struct mcp_call *call, struct str result, struct str stored);
 
+/* The result with the note that one of its server's HTTP writes was replayed. */
+struct str mcp_notice_mark_server_replay(struct mcp_call *call, struct str result);
+
+/* The result with a first text item. A model's structured content gets it too, if it fits. */
+struct str mcp_notice_prepend(struct mcp_call *call, struct str result, struct str text);
+
 #endif

@@ -462,6 +462,7 @@ struct run_connection *run_connection_new(struct run_session *session,
 		.report = &session->shared->report,
 		.history = &session->history,
 		.coverage = &session->shared->coverage,
+		.calls = &session->hub->calls,
 		.on_first_request = on_first_request,
 	};
 	atomic_fetch_add(&session->shared->report.connecting, 1);

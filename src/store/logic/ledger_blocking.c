@@ -4,6 +4,7 @@
  * When in doubt, an operation blocks: it then keeps asking for an operator and is never purged.
  * store/postgres/search.c has the condition of blocking_end_ms() in SQL.
  */
+#include "store/declared.h"
 #include "store/logic/ledger.h"
 
 #include "core/rules/tool_call.h"
@@ -30,10 +31,17 @@ bool ledger_blocks_nothing(const struct ledger *ledger, const struct store_opera
 	const struct store_blocking blocking = blocking_of(record);
 	int64_t end_ms = blocking_end_ms(record);
 
-	if (record_is_superseded(record))
+	if (record_is_superseded(record) ||
+	    (record->state == STATE_UNKNOWN && record_is_in_call(record)))
 		return true;
 	return end_ms != INT64_MAX &&
 	       (blocking.kind != BLOCKING_WINDOW || !blocking.for_ms || end_ms <= ledger->now_ms);
+}
+
+bool record_is_in_call(const struct store_operation *record)
+{
+	return blocking_of(record).kind < BLOCKING_WINDOW &&
+	       record->origin.flags & BLOCKING_IN_CALL;
 }
 
 bool record_is_superseded(const struct store_operation *record)
@@ -96,6 +104,8 @@ void blocking_start(struct store_operation *record, const struct store_claim *cl
 	if (blocking.kind && (record->is_dispatched || blocking.for_ms > FOR_MS_MAX))
 		blocking.kind = BLOCKING_GUARDED;
 	set_blocking(record, blocking.kind, blocking.kind == BLOCKING_WINDOW ? blocking.for_ms : 0);
+	if (claim->declared && claim->declared->is_in_call)
+		record->origin.flags |= BLOCKING_IN_CALL;
 }
 
 bool record_is_stalled(const struct store_operation *record)

@@ -2,6 +2,7 @@
 
 A step has a `url`, and optionally:
   method, headers, size   of the request
+  json                    its body
   fresh                   'body', 'key' or 'path': that part is new in each call
   client                  'kept' and 'node' keep their connection, 'tunnel' does so through the proxy; or 'curl'
   until                   a file; when it appears, the server gives up on the request
@@ -53,7 +54,7 @@ def send(step):
     headers = {'Content-Type': 'application/json', 'Authorization': 'token t', **step.get('headers', {})}
     if 'key' in fresh:
         headers['Idempotency-Key'] = fresh['key']
-    body = json.dumps({'title': fresh.get('body', 'x' * step.get('size', 1))})
+    body = json.dumps(step.get('json') or {'title': fresh.get('body', 'x' * step.get('size', 1))})
     path = parts.path + fresh.get('path', '')
     connection.request(step.get('method', 'POST'), path, None if step.get('method') == 'GET' else body, headers)
     while 'until' in step and not select.select([connection.sock], [], [], 0.01)[0]:

@@ -35,6 +35,9 @@ struct declared_write {
 	bool has_renewed;	    /* a stored request has been offered them */
 	struct operation_id untold; /* the write that its wait under IF_UNTOLD was set for */
 
+	/* ../retry/scan.c */
+	struct str equal_item; /* a line for the refusal; or empty */
+
 	/* delivery.c */
 	enum client_report stored_report; /* what the store may say that its client has had */
 	struct arena report_mem;	  /* during STEP_DELIVER */

@@ -8,6 +8,7 @@
 
 #include "base/err.h"
 #include "gate/flow/declared/declared.h"
+#include "gate/flow/declared/enclosing_call.h"
 #include "gate/flow/declared/wording.h"
 
 #include <stdio.h>
@@ -104,6 +105,9 @@ static bool tells_unknown(const struct request *request)
 {
 	enum problem problem = request->result.problem.problem;
 
+	/* Beneath a call, outcome-unknown invites a repeat, so it does not count. */
+	if (enclosing_call_decides(request))
+		return problem == PROBLEM_POSSIBLE_REPEAT && enclosing_call_is_open(request);
 	return request->input.is_tool_call && request->result.has_operation &&
 	       (problem_is_unknown(problem) || problem == PROBLEM_POSSIBLE_REPEAT) &&
 	       wording_has_hold(request) && !request->face->relays_error(request);
@@ -119,7 +123,7 @@ static enum client_report report_of_answer(const struct request *request)
 
 	if (tells_unknown(request))
 		return REPORTS_UNKNOWN;
-	if (result->problem.problem == PROBLEM_POSSIBLE_REPEAT)
+	if (result->problem.problem == PROBLEM_POSSIBLE_REPEAT && result->state != STATE_UNKNOWN)
 		return REPORTS_REPEAT;
 	return has_response && record_is_done(&request->command.operation) ? REPORTS_SUCCESS
 									   : REPORTS_NOTHING;

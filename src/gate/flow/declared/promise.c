@@ -42,6 +42,13 @@ enum next_send promise_will_send(const struct request *request)
 	return next_action(&facts).send;
 }
 
+bool promise_hold_lasts(const struct request *request, const struct store_operation *write)
+{
+	const struct next_facts facts = facts_of(request, write);
+
+	return next_probe_may_decide(&facts) || (next_can_probe(&facts) && !request->has_looked);
+}
+
 bool promise_is_made(const struct request *request)
 {
 	return request->result.has_operation && request->result.state == STATE_UNKNOWN &&

@@ -23,4 +23,7 @@ bool promise_is_due(const struct request *request);
  */
 bool promise_add_to_answer(struct request *request);
 
+/* Does a write of a tool call still hold this retry? Each retry also gets a probe of its own. */
+bool promise_hold_lasts(const struct request *request, const struct store_operation *write);
+
 #endif

@@ -10,6 +10,7 @@
 #include "gate/caller/header_check.h"
 #include "gate/caller/principal.h"
 #include "gate/flow/declared/earlier.h"
+#include "gate/flow/declared/enclosing_call.h"
 #include "gate/flow/declared/wording.h"
 #include "gate/flow/parse.h"
 #include "gate/known_keys.h"
@@ -230,7 +231,8 @@ static int read_lookups(struct request *request, struct declared_write *write)
 	struct store_declared *claim = &write->claim;
 
 	claim->is_per_content = action->unique.is_per_content;
-	claim->has_hold = action->unique.has_hold;
+	claim->is_in_call = enclosing_call_decides(request);
+	claim->has_hold = action->unique.has_hold || claim->is_in_call;
 	claim->hold_ms = action->unique.hold_ms;
 	claim->settle_ms = action->probe.get.len ? action->probe.settle_ms : 0;
 	claim->lookups = arena_alloc(request->mem, OWN_LOOKUPS * sizeof(*claim->lookups));

@@ -11,6 +11,8 @@
 #include "gate/caller/header_check.h"
 #include "gate/flow/declared/delivery.h"
 #include "gate/flow/declared/earlier.h"
+#include "gate/flow/declared/enclosing_call.h"
+#include "gate/flow/declared/promise.h"
 #include "gate/flow/recognise.h"
 #include "gate/project.h"
 #include "store/blocking.h"
@@ -270,11 +272,18 @@ static void judge_by_arrival(struct request *request, struct declared_lookup *lo
 	const struct declared_arrival *arrival = &lookup->arrival;
 	struct declared_hit *hit = &lookup->hit;
 	const struct store_operation *write = hit->record;
+	bool is_in_call = request->declared->claim.is_in_call;
 
-	hit->is_untold = hit->is_untold && request->input.is_tool_call &&
-			 (!arrival->was_repeat_refused || !write->was_repeat_refused ||
-			  !operation_id_equal(&arrival->write, &write->id) ||
-			  delivery_is_later(request, &write->id, REPORTS_UNKNOWN));
+	if (is_in_call && hit->is_past_hold && !write->is_followed &&
+	    promise_hold_lasts(request, write)) {
+		hit->is_past_hold = hit->is_untold = false;
+		hit->holds_key = true;
+	}
+	hit->is_untold =
+		hit->is_untold && (request->input.is_tool_call || is_in_call) &&
+		(enclosing_call_was_refused(request, &write->id) || !arrival->was_repeat_refused ||
+		 !write->was_repeat_refused || !operation_id_equal(&arrival->write, &write->id) ||
+		 delivery_is_later(request, &write->id, REPORTS_UNKNOWN));
 	if (!is_live_content_write(hit) || hit->is_past_hold)
 		return;
 	hit->holds_key |=
@@ -433,6 +442,7 @@ static bool fits_operation(const struct request *request, const struct declared_
 	       hash_equal(&hit->record->fingerprint, &request->fingerprint) &&
 	       (!approval->needed || approval->unless_known) &&
 	       (hit->record->has_hold || !action->unique.has_hold) &&
+	       record_is_in_call(hit->record) == request->declared->claim.is_in_call &&
 	       (str_equal(hit->record->token, request->token) ||
 		!(template_has(action->probe.get, STR(TEMPLATE_TOKEN)) ||
 		  template_has(action->job.get, STR(TEMPLATE_TOKEN))));

@@ -37,6 +37,9 @@ void business_key_plan_send(struct request *request, const struct declared_match
 /* RETRY_RECOVER; in recover.c. */
 enum step retry_recover(struct request *request);
 
+/* Should the refusal of an unknown write's repeat quote what a scan finds? In scan.c. */
+bool step_scan_is_due(const struct request *request);
+
 static inline bool go_to(enum step step, enum step *out_step)
 {
 	*out_step = step;

@@ -196,7 +196,7 @@ static enum step refuse_after_error(struct request *request)
 			     "second write if the first made one.",
 			     request->command.operation.is_asked ? " after a new approval" : "")
 			.at;
-	return STEP_ANSWER;
+	return step_scan_is_due(request) ? STEP_SCAN : STEP_ANSWER;
 }
 
 /* The face quotes the response, which may be an error or a declined confirmation. */
