@@ -1,6 +1,7 @@
 /* Runs a script, injects its faults, and shrinks failures. */
 #include "business/business.h"
 #include "contract/contract.h"
+#include "server/server.h"
 
 #include <stdio.h>
 
@@ -122,6 +123,8 @@ const char *history_run(const struct script *script, uint64_t seed, enum verbosi
 	store_begin_history(script->lines->option[STORE_SERVER]);
 	if (script_is_business(script))
 		business_start();
+	else if (script_is_server(script))
+		server_start();
 	else
 		contract_start();
 	run_events();
@@ -137,7 +140,7 @@ const char *history_run(const struct script *script, uint64_t seed, enum verbosi
 /* A smaller script has another schedule, so it gets several seeds. */
 static bool still_violates(const struct script *script, const char *property, uint64_t *seed)
 {
-	if (!script_is_business(script) && !script_is_contract(script))
+	if (!script_is_business(script) && !script_is_contract(script) && !script_is_server(script))
 		return false;
 	for (uint64_t i = 0; i < SHRINK_SCHEDULES; i++) {
 		if (history_run(script, *seed + i, PRINT_NOTHING, NULL) == property) {

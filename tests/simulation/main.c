@@ -6,6 +6,7 @@
  */
 #include "business/business.h"
 #include "contract/contract.h"
+#include "server/server.h"
 
 #include <errno.h>
 #include <ftw.h>
@@ -34,6 +35,7 @@ static const char usage[] =
 	"  --contract      generate clients of declared writes, and changes of the file (default)\n"
 	"  --finish        generate such clients whose unknown writes have `finish`, `hold` or\n"
 	"                  the outbox\n"
+	"  --server        generate tool calls whose server writes under a profile\n"
 	"  --clients KIND  run only the seeds with such clients: http, run, mcp or remote\n"
 	"  --postgres URL  use this database, and DELETE its schema 'counterfoil'\n"
 	"  --keep-going    list every failing seed, without its history\n"
@@ -91,7 +93,7 @@ static const struct client_kind *kind_of(char **argument)
 static void choose_generator(generate_fn *generate)
 {
 	if (options.generate)
-		die("use only one of --business, --contract and --finish");
+		die("use only one of --business, --contract, --finish and --server");
 	options.generate = generate;
 }
 
@@ -119,6 +121,8 @@ static void read_options(char **argument)
 			choose_generator(contract_generate);
 		else if (strcmp(*argument, "--finish") == 0)
 			choose_generator(finish_generate);
+		else if (strcmp(*argument, "--server") == 0)
+			choose_generator(server_generate);
 		else if (strcmp(*argument, "--keep-going") == 0)
 			options.keeps_going = true;
 		else if (strcmp(*argument, "--bytes") == 0)

@@ -1,6 +1,7 @@
 /* The process of `counterfoil run`: it attaches, and hands over its command's connections. */
 #include "business/business.h"
 #include "contract/contract.h"
+#include "server/server.h"
 
 #include "proxy/protocol.h"
 
@@ -41,7 +42,7 @@ void run_attach(struct client *client)
 	files[RUN_FD_ROOTS] = dup(client->run_file); /* unread without TLS */
 	if (script_is_business(world.script))
 		business_describe(client, &hello);
-	else
+	else if (!script_is_server(world.script))
 		entrance_describe(client, &hello);
 	client->control = gateway_attach(&hello, files, COUNT_OF(files));
 }
@@ -52,6 +53,8 @@ void run_hand_over(struct client *client, const char *host, struct socket *socke
 	int fd = socket_give_to_gateway(socket);
 
 	snprintf(handover.target.host.name, sizeof(handover.target.host.name), "%s", host);
+	if (script_is_server(world.script))
+		strcpy(handover.target.profile, "gitea");
 	run_attach(client);
 	socket_take(client->control, SIZE_MAX); /* the replies to earlier handovers */
 	require(attach_message_send(client->control->fd, &handover, sizeof(handover), &fd, 1));

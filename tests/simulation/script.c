@@ -1,6 +1,7 @@
 /* Reads and prints scripts (see script.h). */
 #include "business/business.h"
 #include "contract/contract.h"
+#include "server/server.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -149,6 +150,8 @@ static bool read_word(struct str word, struct line *line)
 		line->route = business_route_named(word);
 		if (!line->route)
 			line->route = contract_route_named(word);
+		if (!line->route)
+			line->route = server_route_named(word);
 		return line->route;
 	}
 	if (name.len < word.len && !str_to_u64(str_after(word, STR("=")), VALUE_MAX, &value))
@@ -196,8 +199,12 @@ static void check_structure(const char *path, const struct script *script)
 		clients += line->level == LEVEL_CLIENT;
 		if (script_is_business(script))
 			check_business_line(path, script, line);
-		else
+		else if (!script_is_server(script))
 			check_contract_line(path, script, line);
+		else if (line->level == LEVEL_CLIENT
+				 ? line->kind != &mcp_client || clients > 1
+				 : line->level == LEVEL_STEP && line != script->lines + 1)
+			die("%s: a server's script has one client of kind mcp, and one step", path);
 	}
 	if (!clients || clients > CLIENTS_MAX)
 		die("%s: a script needs 1 to %d clients", path, CLIENTS_MAX);

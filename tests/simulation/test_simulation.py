@@ -79,6 +79,11 @@ class Simulation(unittest.TestCase):
                      'is sent with its idempotency key', 'error needs no operator'):
             self.assertIn(part, summary)
 
+    def test_servers_writes_follow_the_rule_of_their_call(self):
+        summary = self.assert_passes('--server', '--count', 100)
+        for part in 'possible-repeat', 'outcome-unknown', 'An equal item', 'was not sent', 'is repeated', 'crash':
+            self.assertIn(part, summary)
+
     def test_seed_prints_the_same_history_twice(self):
         self.assertEqual(self.assert_passes('--contract', '--seed', 7), self.assert_passes('--contract', '--seed', 7))
 
