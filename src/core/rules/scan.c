@@ -246,10 +246,13 @@ static bool is_equal_and_newer(const struct page *page, const struct json_value 
 	const struct json_value *sent =
 		input->request ? json_at(input->request, input->marker->rule.at) : NULL;
 	const struct json_value *shown = json_at(item, page->rule->marker);
+	/* Date is rounded down, so equal clocks seem to differ by up to that much. */
+	bool is_in_step = input->clock_offset_ms <= 0 && input->clock_offset_ms > -PRECISION_MS;
+	int64_t sent_ms = input->sent_ms + (is_in_step ? 0 : input->clock_offset_ms);
 	struct instant created;
 
 	if (!time_at(page, item, page->rule->created, &created) ||
-	    created.latest_ms < input->sent_ms + input->clock_offset_ms)
+	    created.latest_ms + PRECISION_MS <= sent_ms)
 		return false;
 	if (sent && sent->type == JSON_STRING &&
 	    !request_marker_is_same_text(

@@ -5,6 +5,7 @@
 #include "gate/background/pending_sends.h"
 #include "gate/flow/declared/promise.h"
 #include "gate/project.h"
+#include "store/blocking.h"
 
 #include <sys/param.h>
 
@@ -276,7 +277,8 @@ void open_write_review(const struct settings *settings, const struct store_comma
 			note_last_probe(find, &item);
 	} else if (write->state == STATE_UNKNOWN) {
 		item.kind = REPORT_UNKNOWN;
-		note_last_probe(find, &item);
+		if (!record_is_in_call(write))
+			note_last_probe(find, &item);
 	} else if (write->state == STATE_FAILED && write->is_dispatched) {
 		describe_failure(write, &item);
 	} else {

@@ -88,7 +88,7 @@ static enum problem refusal_of(const struct request *request)
 	if (result->outcome != OUTCOME_UNKNOWN)
 		return PROBLEM_NONE;
 	if (enclosing_call_decides(request) &&
-	    (request->is_claimed || request->command.operation.has_hold))
+	    (request->role == AS_SENDER || request->command.operation.has_hold))
 		return PROBLEM_OUTCOME_UNKNOWN;
 	return problem && request->recovers_itself ? PROBLEM_OUTCOME_UNKNOWN : PROBLEM_NONE;
 }

@@ -46,7 +46,8 @@ bool promise_hold_lasts(const struct request *request, const struct store_operat
 {
 	const struct next_facts facts = facts_of(request, write);
 
-	return next_probe_may_decide(&facts) || (next_can_probe(&facts) && !request->has_looked);
+	return next_probe_may_decide(&facts) ||
+	       (next_can_probe(&facts) && !request_has_reconciled(request));
 }
 
 bool promise_is_made(const struct request *request)
