@@ -187,7 +187,12 @@ struct str mcp_notice_mark_server_replay(struct mcp_call *call, struct str resul
 {
 	const struct enclosing_call *notes = &call->rpc.enclosing;
 	struct buf text;
+	struct str note;
 
+	/* A program expects the replay of a write that it has keyed or declared to look the same.
+	 */
+	if (!mcp_notice_is_for_model(call) && !notes->is_by_profile)
+		return result;
 	buf_init(&text, TEXT_MAX);
 	buf_printf(&text,
 		   "A write of this call%s was not sent. Counterfoil returns the result of an "
@@ -195,7 +200,9 @@ struct str mcp_notice_mark_server_replay(struct mcp_call *call, struct str resul
 		   notes->is_shared ? " or a parallel one" : "");
 	write_age(&text, MAX(env_wall_ms(call->session->loop->env) - notes->replayed_ms, 0));
 	buf_printf(&text, ". That write was made once.");
-	return mcp_notice_prepend(call, result, editor_take(&call->editor, &text));
+	note = editor_take(&call->editor, &text);
+	return mcp_notice_is_for_model(call) ? mcp_notice_prepend(call, result, note)
+					     : mcp_notice_append(call, result, note);
 }
 
 struct str mcp_notice_append(struct mcp_call *call, struct str result, struct str text)

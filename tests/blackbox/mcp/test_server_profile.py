@@ -1,4 +1,4 @@
-"""`mcp_servers.NAME.profile` protects a wrapped server's own HTTP writes, and its tool calls say what became of them."""
+"""`mcp_servers.NAME.profile` protects a wrapped server's own HTTP writes, and its calls report them."""
 import json
 import pathlib
 import time

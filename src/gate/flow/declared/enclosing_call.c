@@ -100,8 +100,10 @@ static void note(const struct request *request, struct enclosing_call *call, enu
 	const struct store_operation *write = &request->command.operation;
 	bool is_replay = result->is_replay && !result->problem.problem && record_is_done(write);
 
-	if (is_replay)
+	if (is_replay) {
 		call->replayed_ms = write->sent_ms ? write->sent_ms : write->created_ms;
+		call->is_by_profile |= enclosing_call_decides(request);
+	}
 	if (is_replay || problem)
 		call->is_shared |= request->input.call_count > 1;
 	if (problem || operation_id_equal(&call->operation, &result->id)) {

@@ -23,6 +23,7 @@ struct enclosing_call {
 	/* The flow's. */
 	bool is_shared;		       /* a note may be about another call's write */
 	int64_t replayed_ms;	       /* when a replayed write was made; or 0 */
+	bool is_by_profile;	       /* that write has the profile's own protection */
 	enum problem problem;	       /* of the last write that was left open; or none */
 	struct operation_id operation; /* that write */
 	char refusal[CALL_REFUSAL_SIZE];
