@@ -31,9 +31,11 @@ static struct enclosing_call *next_call(const struct request *request, struct en
 	return NULL;
 }
 
+/* NOLINTBEGIN(bugprone-macro-parentheses): `call` is a new name */
 #define for_each_call(call, request)                                                               \
 	for (struct enclosing_call *call = next_call(request, NULL); call;                         \
 	     call = next_call(request, call))
+/* NOLINTEND(bugprone-macro-parentheses) */
 
 void enclosing_call_find(struct request *request, struct list *calls, struct str run)
 {
