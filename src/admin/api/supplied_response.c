@@ -5,6 +5,7 @@
 #include "core/rules/approval.h"
 #include "core/rules/mask.h"
 #include "core/rules/match.h"
+#include "core/rules/recovery_record.h"
 #include "core/rules/response.h"
 #include "core/rules/tool_call.h"
 #include "core/text.h"
@@ -14,6 +15,7 @@
 #include "gate/upstream/default_reference.h"
 #include "gate/upstream/job.h"
 #include "gate/upstream/key_values.h"
+#include "gate/upstream/marking.h"
 #include "http/answer.h"
 
 /* Takes the status line and the headers from the start of answer->body. */
@@ -240,6 +242,20 @@ static const struct json_value *request_of(const struct policy *policy,
 	return payload.arguments ? payload.arguments : reading.body;
 }
 
+/* As for a probe, the gateway's marker decides alone. The stored request does not have it. */
+static bool shows_marker(const struct store_command *found, const struct json_value *result)
+{
+	struct request_marker marker;
+	struct str text;
+
+	return result && found->find.request.method.len &&
+	       recovery_record_read(found->operation.probe).marker.len &&
+	       marking_recall(&found->operation, &found->find.request, found->mem, &marker,
+			      &text) &&
+	       !marker.is_adopted &&
+	       request_marker_match(result, marker.value, text) >= MARKER_EXACT;
+}
+
 const char *decision_compare_response(const struct decision *decision,
 				      const struct settings *settings,
 				      const struct store_command *found, struct str business_key)
@@ -269,6 +285,8 @@ const char *decision_compare_response(const struct decision *decision,
 		return "The response to a JSON-RPC call needs its envelope, such as "
 		       "{\"jsonrpc\": \"2.0\", \"id\": 1, \"result\": {…}}.";
 	input.hit = result_of(action, decision->answer.body, found->mem);
+	if (shows_marker(found, input.hit))
+		return NULL;
 	for (; input.hit && match == MATCH_NO_EVIDENCE; input.hit = unwrap(input.hit)) {
 		input.renamed = input.hit;
 		field = other_key_part(action, found, business_key, input.hit);

@@ -135,7 +135,7 @@ def test_absence_needs_settle_a_tested_value_and_what_the_probe_searches_for(ope
     shop.declare()
     results = shop.resolve()
     assert results[lost]['verdict'] == 'absent' and 'lacks a value' in str(results[bare])
-    assert '--did-not' in str(results[bare]) and not shop.notes
+    assert 'op resolve without --probe' in str(results[bare]) and not shop.notes
 
 
 @pytest.mark.parametrize('kind', ENTRANCES)

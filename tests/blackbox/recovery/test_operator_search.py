@@ -10,11 +10,14 @@ from harness.rules import op, op_json, ruled
 from harness.upstream import Upstream, answer, drop
 from harness.waiting import eventually
 
-pytestmark = pytest.mark.idempotency_keys  # the one action has a business key
+pytestmark = pytest.mark.idempotency_keys  # the actions have business keys
 
 ACTIONS = {
     'tickets': {'route': 'POST /teams/{team}/tickets', 'unique': {'by': ['team', 'title']}, 'unknown_fields': 'keep',
                 'fields': {'title': {'type': 'string'}, 'pin': {'type': 'string', 'secret': True}}},
+    'notes': {'route': 'POST /notes', 'unique': {'by': ['title']}, 'marker': {'at': '/text', 'append': ' ref-{marker}'},
+              'probe': {'get': '/notes/find?q={marker}', 'every': '1h',
+                        'found': {'status': 200, 'at': '/0', 'as': 201, 'wrap': 'note'}}},
 }
 SECTIONS = {'undeclared': 'keyed', 'audit': {'checkpoint_interval': '1s'}}
 
@@ -97,6 +100,19 @@ def test_values_come_from_the_route_and_from_a_form(gate, upstream, path, token)
     assert search(gate, form, 'GET /find?ref={ref}').status == 200
     assert [seen.target for seen in upstream.seen(since=mark)] == [
         '/teams/ops/q%2F1?title=Disk%20full', '/find?ref=A%201']
+
+
+def test_marked_hit_gets_the_shape_that_the_probe_declares(gate, upstream, token):
+    upstream.always('/notes/find', answer(503, works=False))
+    write = {'json': {'title': 'Standup', 'text': 'Moved to ten'}}
+    operation = lose(gate, upstream, '/notes', token, **write)
+    note = {'id': 4, **upstream.last('/notes').json()}
+    upstream.always('/notes/find', found([note]))
+    [hit] = search(gate, operation, 'GET /notes/find?text={marker}').json()['hits']
+    assert note['text'].endswith(upstream.last('/notes/find').target.split('=')[1])
+    assert hit['refusal'] is None and supply(gate, operation, hit['response']).status == 200
+    retry = gate.post('/notes', token, **write)
+    assert (retry.status, retry.json()['note']['id'], upstream.effects('/notes')) == (201, 4, 1)
 
 
 def test_refused_searches_send_nothing(gate, upstream, token):

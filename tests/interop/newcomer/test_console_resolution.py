@@ -1,5 +1,4 @@
 """An operator finishes three unknown writes to json-server in the console, with only what its pages offer."""
-import json
 import os
 import pathlib
 from typing import Callable, Iterator
@@ -10,35 +9,10 @@ from selenium.webdriver.common.keys import Keys
 from harness.client import Response
 from harness.gate import BINARY, Gate
 from harness.rules import ruled
-from harness.upstream import Exchange, Upstream
-from newcomer.steps import Newcomer
-from newcomer.test_searches import BIN, Program
+from harness.upstream import Upstream
+from newcomer.test_searches import Program
+from newcomer.test_terminal_resolution import FILES, shop  # noqa: F401
 from page import Page, start_browser
-
-JSON = [('Content-Type', 'application/json')]
-FILES = {'idempotency-key': {'actions': {}, 'undeclared': 'keyed'},
-         'business-key': {'actions': {'orders': {'route': 'POST /orders', 'unique': {'by': ['ref']}}}}}
-
-
-@pytest.fixture
-def shop(user: Newcomer, upstream: Upstream) -> Iterator[Program]:
-    """`upstream` relays to it. It loses the first response of orders A and B, and the first request of C."""
-    faults = {'A': 'response', 'B': 'response', 'C': 'request'}
-
-    def relay(exchange: Exchange) -> None:
-        request = exchange.request
-        lost = faults.pop(json.loads(request.body)['ref'], None) if request.method == 'POST' else None
-        if lost != 'request':
-            response = server.request(request.method, request.target, JSON, request.body or None)
-        if lost:
-            exchange.close()
-        else:
-            exchange.answer(response.status, JSON, response.body)
-
-    (user.home / 'db.json').write_text('{"orders": [{"id": 1, "ref": "earlier", "qty": 2}]}')
-    with Program(user, BIN / 'json-server', '--host', '127.0.0.1', '--port', '{port}', 'db.json') as server:
-        upstream.default = relay
-        yield server
 
 
 @pytest.fixture(params=FILES)
@@ -56,7 +30,7 @@ def page(request: pytest.FixtureRequest, start_gateway: Callable[[str], Gate], u
         driver.quit()
 
 
-def test_three_jobs_finish_once_each(page: Page, shop: Program) -> None:
+def test_three_jobs_finish_once_each(page: Page, shop: Program) -> None:  # noqa: F811
     def job(ref: str) -> Response:
         return page.gate.post('/orders', f'job-{ref}', json={'ref': ref, 'qty': 2})
 
