@@ -100,8 +100,8 @@ struct problem_kind {
 	int after_s;	  /* seconds before that; 0: at once, or never */
 	const char *help; /* for the help page: what it means, what to do */
 
-	/* For a write with a business key, in place of a 202 or 409: clients take both for "done".
-	 */
+	/* For a write with a business key, in place of a 202 or 409: clients take both
+	 * for "done". */
 	int business_key_status;
 };
 const struct problem_kind *problem_kind(enum problem problem);

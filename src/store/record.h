@@ -79,8 +79,7 @@ static inline int64_t origin_principal(const struct store_origin *origin,
 	return hasher_end_number(&hasher);
 }
 
-/* What decisions need to know of an operation's reason. The numbers are stored; they never change.
- */
+/* What decisions need to know of an operation's reason. The numbers are stored. */
 enum reason_code {
 	REASON_OTHER = 0,
 	REASON_UNCONFIRMED = 1,	 /* the response did not match succeeded_when */
@@ -151,8 +150,7 @@ struct store_operation {
 	/* These belong to `reason`, and are replaced with it. */
 	enum reason_code reason_code;
 	struct retry_after retry_after; /* read it with record_retry_after_ms() */
-	struct str
-		probe_doubt; /* why the last probe after probe.settle was inconclusive; or empty */
+	struct str probe_doubt;		/* why the last probe after `settle` was inconclusive */
 
 	struct store_answer answer; /* while open: the job's 202, or the upstream's last error */
 	bool first_created; /* for operation_put() only: end attempt 1 with OUTCOME_CREATED */
@@ -189,8 +187,8 @@ struct store_operation {
 	struct store_operation **writes; /* of a tool call; see call_writes.h. Out: find, list */
 	size_t write_count;
 	struct str task, run; /* of its first attempt, or empty. Out: find, list */
-	/* Out, if it may have to be resent: find. A list has only method, key_place and User-Agent.
-	 */
+	/* Out, if it may have to be resent: find. A list has only method, key_place
+	 * and User-Agent. */
 	const struct store_request *request;
 	const struct store_repeats *repeats; /* out: with store_command.with_repeats; or NULL */
 };

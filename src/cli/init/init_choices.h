@@ -25,8 +25,8 @@ struct init_choices {
 struct str init_choices_marker(const void *owner, const struct traced_request *request,
 			       struct arena *mem);
 
-/* Whether the options give this request a search, a marker, an upstream idempotency key or a hold.
- */
+/* Whether the options give this request a search, a marker, an upstream idempotency key or
+ * a hold. */
 bool init_choices_has_recovery(const struct init_choices *choices,
 			       const struct traced_request *request);
 

@@ -169,8 +169,8 @@ static inline bool next_is_by_gateway(enum next_step step)
 
 bool next_can_probe(const struct next_facts *facts);
 
-/* May a probe still decide this unknown write? If not, one from a tool call is left to its retry.
- */
+/* May a probe still decide this unknown write? If not, one from a tool call is left to
+ * its retry. */
 bool next_probe_may_decide(const struct next_facts *facts);
 
 /*

@@ -189,8 +189,8 @@ struct str mcp_notice_mark_server_replay(struct mcp_call *call, struct str resul
 	struct buf text;
 	struct str note;
 
-	/* A program expects the replay of a write that it has keyed or declared to look the same.
-	 */
+	/* A program expects the replay of a write that it has keyed or declared to look
+	 * the same. */
 	if (!mcp_notice_is_for_model(call) && !notes->is_by_profile)
 		return result;
 	buf_init(&text, TEXT_MAX);

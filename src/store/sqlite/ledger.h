@@ -4,9 +4,11 @@
  *   operation   one row an operation, appended: its key is the first half of the id
  *   answer      the upstream's answers, appended
  *   attempt     clustered by operation; outcome 0 is one under way, unless it is the first
- *               and its operation has `first_created` *   attempt_fact  the facts of an attempt's
- * note, if it has any; see old_phrases.c token       hash → key: a token's operation, an identity's
- * newest one, a lock, a budget; only the oldest entries token_run   the newer ones, see index.c
+ *               and its operation has `first_created`
+ *   attempt_fact  the facts of an attempt's note, if it has any; see old_phrases.c
+ *   token       hash → key: a token's operation, an identity's newest one, a lock, a budget;
+ *               only the oldest entries
+ *   token_run   the newer ones, see index.c
  *   search_*    look-ups by other values, see search.h and search_values.h
  *   tombstone   tokens whose operation has been forgotten
  *   audit       the entries of the audit log, see ledger_audit.h

@@ -174,8 +174,7 @@ static const char *const migrations[] = {
 	"DROP INDEX attempt_task;"
 	"DELETE FROM search_block;"
 	"CREATE TABLE search_hint(id INTEGER PRIMARY KEY, hints BLOB NOT NULL);",
-	/* 12: keeps out the releases that can store keys under a version 1 file; see old_phrases.c
-	 */
+	/* 12: keeps out the releases that read version 1 files; old_phrases.c adds its columns */
 	"",
 };
 

@@ -29,8 +29,8 @@ struct enclosing_call {
 	char refusal[CALL_REFUSAL_SIZE];
 };
 
-/* Sets input.calls if `calls` has an open one of the run, and then fits the request's wait to it.
- */
+/* Sets input.calls if `calls` has an open one of the run, and then fits the request's wait
+ * to it. */
 void enclosing_call_find(struct request *request, struct list *calls, struct str run);
 
 /* Is it a write that a profile protects by itself, during a tool call? The call's rule applies. */
