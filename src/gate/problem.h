@@ -152,6 +152,12 @@ static inline bool problem_is_unknown(enum problem problem)
 	return problem == PROBLEM_OUTCOME_UNKNOWN || problem == PROBLEM_OUTCOME_UNKNOWN_NOW;
 }
 
+static inline bool problem_ends_with_command(const struct problem_facts *facts)
+{
+	return facts->ends_with_command ||
+	       (facts->problem == PROBLEM_RESTORE_HOLD && facts->detail);
+}
+
 int problem_status(const struct problem_facts *facts);
 enum advice problem_advice(const struct problem_facts *facts);
 int problem_retry_after(const struct problem_facts *facts); /* seconds; 0: no Retry-After */

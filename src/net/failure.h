@@ -10,6 +10,7 @@ enum net_failure {
 	NET_TLS,
 	NET_UNVERIFIED, /* the server's certificate, or there are no CA certificates */
 	NET_NO_TOKEN,	/* it was held for an access token, and got none */
+	NET_NO_SECRET,	/* it needs `secret set`, and its text ends with that command */
 	NET_HEAD_TOO_LARGE,
 };
 

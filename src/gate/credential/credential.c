@@ -158,6 +158,8 @@ static void spoil(struct credential_use *use, const char *why)
 static void without_secret(struct credential_use *use)
 {
 	use->is_unset = true;
+	if (!use->credential->holds_file)
+		use->call->failure = NET_NO_SECRET;
 	spoil(use, use->credential->unset);
 }
 

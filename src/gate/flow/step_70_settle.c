@@ -189,6 +189,7 @@ static enum step not_sent(struct request *request)
 	request->result.outcome = OUTCOME_NOT_SENT;
 	request_problem(request, PROBLEM_NOT_SENT,
 			was_sent ? request->forward.reason : request->detail);
+	request->result.problem.ends_with_command = request->forward.failure_code == NET_NO_SECRET;
 	if (was_sent)
 		request->result.problem.after_s = request->forward.retry_after_s;
 	else if (request->command.move.is_unauthorized)

@@ -19,7 +19,11 @@ void pass_send_problem(struct pass *pass, struct problem_facts facts, struct str
 
 void pass_answer_problem(struct pass *pass, enum problem problem, const char *detail)
 {
-	const struct problem_facts facts = {.problem = problem, .detail = detail, .after_s = -1};
+	const struct problem_facts facts = {.problem = problem,
+					    .detail = detail,
+					    .after_s = -1,
+					    .ends_with_command =
+						    pass->call.failure == NET_NO_SECRET};
 	struct buf lines;
 
 	buf_init(&lines, PASS_LINES_MAX);

@@ -125,7 +125,7 @@ static void write_body(struct buf *body, const struct problem_facts *facts,
 /* The new detail is kept in `text`. */
 static void complete_command(struct problem_facts *facts, const char *data, struct buf *text)
 {
-	if (!data || !facts->ends_with_command)
+	if (!data || !problem_ends_with_command(facts))
 		return;
 	buf_printf(text, "%s --data %s", facts->detail, SHELL_WORD(data));
 	buf_append_byte(text, '\0');

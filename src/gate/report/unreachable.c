@@ -15,6 +15,7 @@ enum report_detail unreachable_cause(const struct call *call)
 		[NET_TLS] = DETAIL_TLS,
 		[NET_UNVERIFIED] = DETAIL_UNVERIFIED,
 		[NET_NO_TOKEN] = DETAIL_TOKEN_ENDPOINT,
+		[NET_NO_SECRET] = DETAIL_NO_SECRET,
 		[NET_HEAD_TOO_LARGE] = DETAIL_CONNECT,
 	};
 

@@ -163,10 +163,10 @@ static void write_refusal(struct buf *out, struct mcp_call *call,
 	buf_init(&part, TEXT_MAX);
 	problem_message(&part, problem);
 	cause_len = part.len - MIN(part.len, problem->remedy_len);
-	if (problem->ends_with_command)
+	if (problem_ends_with_command(problem))
 		mcp_write_data_option(&part, call);
 	text = editor_take(&call->editor, &part);
-	remedy = str_from_index(text, cause_len);
+	remedy = str_from_index(text, problem->remedy_len ? cause_len : text.len);
 	text = str_trim(str_cut(text, text.len - remedy.len));
 	buf_init(&part, TEXT_MAX);
 	quoted = write_facts(&part, call, result, id);
