@@ -449,7 +449,7 @@ static inline bool settings_has_proxy(const struct settings *settings)
 	return settings->proxy.listen.text.len > 0;
 }
 
-/* An upstream that `counterfoil run --profile` adds. */
+/* An upstream that `counterfoil run --profile` adds; without `url`, the file's for that host. */
 struct settings_run_upstream {
 	const char *name, *profile, *url;
 };

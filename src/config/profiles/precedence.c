@@ -182,21 +182,28 @@ int profiles_adopt_undeclared(struct settings *settings)
 	return 0;
 }
 
+static bool has_profile_by_option(const struct settings_override *given, struct str upstream)
+{
+	for (size_t i = 0; given && i < given->run_upstream_count; i++) {
+		if (str_equal(upstream, str_from(given->run_upstreams[i].name)))
+			return true;
+	}
+	return false;
+}
+
 /*
  * A request with an idempotency key stays with the action, so two keys remain two writes. The copy
  * stores no key definition: runs that share a file may have different profiles.
  */
-int profiles_protect_markers(const struct reading *reading)
+int profiles_protect_markers(struct settings *settings, const struct settings_override *given)
 {
-	struct settings *settings = reading->settings;
-
 	for (size_t i = 0; i < settings->action_count; i++) {
 		struct action *action = &settings->actions[i], *copy;
 
 		if (!action->is_key_optional || action->is_natural || !action->marker.at.len ||
 		    action->downstream_key.omits_marker ||
 		    action->upstream >= settings->upstream_count ||
-		    !is_of_run(reading, settings->upstreams[action->upstream].name))
+		    !has_profile_by_option(given, settings->upstreams[action->upstream].name))
 			continue;
 		copy = arena_alloc(&settings->mem, sizeof(*copy));
 		if (!copy)

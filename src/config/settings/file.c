@@ -303,7 +303,7 @@ static int fill(struct reading *reading, const struct settings_override *given)
 		r = profiles_adopt_undeclared(reading->settings);
 	if (r == 0)
 		r = upstreams_add_bases(reading->settings);
-	return r == 0 ? profiles_protect_markers(reading) : r;
+	return r == 0 ? profiles_protect_markers(reading->settings, given) : r;
 }
 
 /* A background gateway reads the files of many directories. */

@@ -344,7 +344,7 @@ int upstreams_inherit(struct reading *reading);
 int profiles_yield(struct reading *reading);
 
 /* Once the actions are complete: set `without_key` on a run's upstreams. 0 or FAIL_MEMORY. */
-int profiles_protect_markers(const struct reading *reading);
+int profiles_protect_markers(struct settings *settings, const struct settings_override *given);
 
 /* Once the actions are checked: set their `undeclared_as`. 0 or FAIL_MEMORY. */
 int profiles_adopt_undeclared(struct settings *settings);

@@ -7,6 +7,7 @@
 #include "gate/project.h"
 
 #include "base/err.h"
+#include "config/hosts.h"
 #include "config/mcp.h"
 #include "config/project.h"
 #include "gate/adoption.h"
@@ -49,6 +50,64 @@ static int out_of_memory(char why[PROJECT_WHY_SIZE])
 	return fail(FAIL_MEMORY);
 }
 
+/* The file's upstream that gets the requests of `added`, if it can have that profile; or NULL. */
+static const struct settings_upstream *find_declared(const struct settings *settings,
+						     const struct settings_run_upstream *added,
+						     bool is_background)
+{
+	const struct host host =
+		host_of_url(&settings_upstream(settings, str_from(added->name))->url);
+
+	for (size_t i = 0; i < settings->upstream_count; i++) {
+		const struct settings_upstream *upstream = &settings->upstreams[i];
+
+		if (str_equal(upstream->name, str_from(added->name)) ||
+		    !upstream_intercepts(upstream, &host))
+			continue;
+		if (upstream->profile.len ? str_equal(upstream->profile, str_from(added->profile))
+					  : is_background && !upstream->url.base_path.len)
+			return upstream;
+	}
+	return NULL;
+}
+
+/* Only a loaded file tells which hosts it has, so it is loaded again to give those the profile. */
+static int add_profiles_to_file(const char *file, struct settings_override overrides,
+				struct settings **settings, struct settings_report *report)
+{
+	struct settings *first = *settings;
+	size_t count = overrides.run_upstream_count;
+	struct settings_run_upstream *all = arena_alloc(&first->mem, 2 * count * sizeof(*all));
+	int r;
+
+	if (!all)
+		return fail(FAIL_MEMORY);
+	memcpy(all, overrides.run_upstreams, count * sizeof(*all));
+	overrides.run_upstreams = all;
+	for (size_t i = 0; i < count; i++) {
+		const struct settings_upstream *declared =
+			find_declared(first, &all[i], overrides.is_background);
+
+		if (declared)
+			all[overrides.run_upstream_count++] =
+				(struct settings_run_upstream){declared->name.at, all[i].profile};
+	}
+	if (overrides.run_upstream_count == count)
+		return 0;
+	*settings = NULL;
+	r = settings_load(file, &overrides, settings, report);
+	/* Another run of this file may lack the profile, so it must not recover these writes. */
+	for (size_t i = 0; r == 0 && i < (*settings)->upstream_count; i++) {
+		struct settings_upstream *upstream = &(*settings)->upstreams[i];
+		const struct settings_upstream *before = settings_upstream(first, upstream->name);
+
+		if (before && upstream->profile.len && !before->profile.len)
+			upstream->route = hash_to_int(upstream->profile);
+	}
+	settings_free(first);
+	return r;
+}
+
 static int read_file(const struct project *project, struct settings **out_settings,
 		     char why[PROJECT_WHY_SIZE])
 {
@@ -66,6 +125,8 @@ static int read_file(const struct project *project, struct settings **out_settin
 	}
 	settings_report_init(&report);
 	r = settings_load(source->file, &overrides, out_settings, &report);
+	if (r == 0 && source->file && overrides.run_upstream_count)
+		r = add_profiles_to_file(source->file, overrides, out_settings, &report);
 	if (r == SETTINGS_WRONG && report.count)
 		snprintf(why, PROJECT_WHY_SIZE, "%s:%zu: %s; %s", report.errors->source,
 			 report.errors->line, report.errors->what, report.errors->mend);

@@ -42,6 +42,19 @@ def test_action_of_the_file_wins(shell: Shell, plain: Upstream) -> None:
     assert [item['body'] for item in forge.items] == ['At 9.']
 
 
+@pytest.mark.parametrize('profile', [{}, {'profile': 'gitea'}], ids=['plain', 'with-the-profile'])
+def test_upstream_of_the_file_gets_the_profile(shell: Shell, plain: Upstream, profile: dict[str, str]) -> None:
+    forge = Forge(plain)
+    file = shell.declare(upstreams={'default': {'url': plain.url, **profile}},
+                         actions={'pay': {'route': 'POST /pay', 'unique': {'by': ['invoice']}}})
+    without, run = shell.open(*file), shell.open(*file, '--profile', f'gitea={forge.host}')
+    later = shell.open(*file)
+    forge.faults += [drop(), answer(502)]
+    assert [post(run, forge, title=title) for title in 'ab'] == [201] * 2 and forge.posts == 2
+    assert [each.curl(f'{plain.url}/pay', '--json', '{"invoice":7}')[0] for each in (without, run, later)] == [201] * 3
+    assert len(plain.seen('/pay')) == 1
+
+
 def test_profile_of_the_file_adds_no_protection(shell: Shell, plain: Upstream) -> None:
     forge = Forge(plain)
     run = shell.open(*shell.declare(upstreams={'default': {'url': plain.url, 'profile': 'gitea'}}))
