@@ -10,8 +10,11 @@
 struct declaration_entry {
 	uint64_t term, fields;
 	uint64_t host, port; /* a digest of its name; 0 for a tool */
+	uint64_t unused;
 	char base_path[80], operation[48], by[48];
 };
+
+_Static_assert(sizeof(struct declaration_entry) == 216, "earlier releases stored this layout");
 
 /* A declaration that a version 1 run or wrapper recorded. */
 struct recorded_key {
