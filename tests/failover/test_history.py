@@ -4,7 +4,7 @@ import pytest
 from history import Effect, Reply, Write, check
 
 CREATED = 201, 'completed', 'op1', b'a'
-UNKNOWN = 503, 'unknown', 'op1'
+UNKNOWN = 503, 'unknown', 'op1', b'outcome-unknown'
 
 
 def write(*replies):
@@ -23,7 +23,6 @@ def effect(key, fence=1, start=0, **request):
     ('duplicates', [], [effect('a'), effect('a')]),
     ('duplicates', [], [effect('a', invoice='i'), effect('b', invoice='i')]),
     ('duplicates', [], [effect('a', receipt='r'), effect('b', receipt='r')]),
-    ('lost_responses', write(CREATED, (503, 'unknown', 'op1', b'outcome-unknown')), [effect('a')]),
     ('lost_responses', write(CREATED, UNKNOWN), [effect('a')]),
     ('lost_responses', write(CREATED, (409, 'running', 'op1'), CREATED), [effect('a')]),
     ('lost_responses', write((202, 'queued', 'op0'), CREATED), [effect('a')]),

@@ -134,7 +134,7 @@ static struct str explain(const struct hold *hold, enum operation_state state, s
 		return arena_printf(mem,
 				    HELD "whose outcome is unknown. An operator checks it, and "
 					 "runs `counterfoil op resolve %s --did-not --why TEXT`, "
-					 "or --happened --response FILE.",
+					 "or --happened.",
 				    id, id);
 	return arena_printf(mem,
 			    HELD "which the gateway may still send. Wait for that, or an operator "

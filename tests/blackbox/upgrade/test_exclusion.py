@@ -61,7 +61,9 @@ def test_commands_that_load_no_file_leave_the_store_to_the_old_release(tmp_path:
         assert len(site.op('list')['operations']) == 1
         site.run('status', '--data', site.data)
         if not ON_POSTGRES:
+            hidden = pathlib.Path(file[1]).rename(tmp_path / 'hidden')  # a run would use it
             assert site.under(('--data', site.data), ['true']).returncode == 0
+            hidden.rename(file[1])
             assert site.run('backup', 'running', '--data', site.data).returncode == 0
             site.end()
             assert site.run('backup', 'stopped', '--data', site.data).returncode == 0
