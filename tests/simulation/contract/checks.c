@@ -14,7 +14,7 @@ static const char forbidden[] = "17. A request that the contract refuses is not 
 static const char false_success[] = "18. A success is that of the same write";
 static const char leaked[] = "19. No result or credential passes to another caller";
 static const char unjustified[] = "20. A row of the contract justifies each refusal";
-static const char unpolled[] = "51. A retry polls a running job";
+static const char unpolled[] = "56. A retry polls a running job";
 static const char impatient[] = "42. A success waits for a store server";
 
 bool has_problem(const struct submission *request, const char *problem)

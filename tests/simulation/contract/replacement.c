@@ -1,7 +1,7 @@
 /* An operator replaces a response with one that names the same effect, and has a mark. */
 #include "contract.h"
 
-static const char stale[] = "53. Only a supplied response is replaced, and at once";
+static const char stale[] = "57. Only a supplied response is replaced, and at once";
 
 void replacement_confirm(struct submission *effect)
 {
