@@ -221,10 +221,16 @@ const UNBLOCKED = {
 	tool_error: 'the tool returned an error, and a retry is sent after unique.hold',
 };
 
-/* Why an unknown operation needs no action, or until when it blocks; null if it blocks until it is resolved. */
+export const mayBeRepeated = (operation) => Boolean(operation.next_action?.may_be_repeated);
+
+/* Why an unknown operation blocks nothing, or until when it blocks; null if it blocks until it is resolved. */
 export function blocking(operation) {
 	if (operation.unblocked_by)
-		return `No action is needed: ${UNBLOCKED[operation.unblocked_by]}. `;
+		return `${mayBeRepeated(operation) ? 'Check the upstream for a duplicate' : 'No action is needed'}: ${UNBLOCKED[operation.unblocked_by]}. `;
+	if (operation.next_action?.retry_sent_from) {
+		return ['Under unique.hold, a retry is sent from ', moment(operation.next_action.retry_sent_from),
+			operation.method === 'tools/call' ? ' after one refusal' : '', ', and may make a second write. '];
+	}
 	return operation.blocks_until ? ['The hold on identical requests ends ', when(operation.blocks_until), '. '] : null;
 }
 

@@ -7,7 +7,7 @@ import {bulkResolver} from './bulk.js';
 import {requestPreview, storedResponse} from './contents.js';
 import {businessKey, keyCell} from './keys.js';
 import {STALLED_STATES, TO_RESOLVE, countOf, countStalled, fetchPage, filterForm, foldedFilter, formatted, pager, refresher, table} from './list.js';
-import {allFacts, blocking, hostOf, isResolvableJob, isToolError, keyedTitle, sendingNotice, summaryFields, title, upstreamStatus} from './operations.js';
+import {allFacts, blocking, hostOf, isResolvableJob, isToolError, keyedTitle, mayBeRepeated, sendingNotice, summaryFields, title, upstreamStatus} from './operations.js';
 import {executedForm, notExecutedForm} from './resolve.js';
 import {isSearchable, maySearch, searchForm} from './upstream_search.js';
 
@@ -78,14 +78,16 @@ function quietTable(label, operations, describe) {
 }
 
 function quietSections(finishing, unblocked, more) {
-	const blocks = unblocked.length === 1 ? 'blocks nothing and needs' : 'block nothing and need';
+	const repeated = unblocked.filter(mayBeRepeated).length;
+	const blocks = unblocked.length === 1 ? 'blocks nothing' : 'block nothing';
+	const needs = repeated ? `; ${repeated} may have been made twice` : ` and ${unblocked.length === 1 ? 'needs' : 'need'} no action`;
 
 	return [
 		finishing.length ? [h('h2', null, 'Being finished'), h('p', {class: 'hint'}, 'The gateway checks each, and sends it if it is missing. Do not make it another way.'),
 			quietTable('Being finished', finishing, ({finish_by: end}) => (end ? ['Its deadline is ', when(end), '.'] : null))] : null,
-		unblocked.length ? h('details', {class: 'fold'}, h('summary', null, `${count(unblocked.length, 'other unknown write')} ${blocks} no action`),
+		unblocked.length ? h('details', {class: 'fold'}, h('summary', null, `${count(unblocked.length, 'other unknown write')} ${blocks}${needs}`),
 			quietTable('Other unknown writes', unblocked, blocking)) : null,
-		more ? h('p', {class: 'hint'}, 'Older writes that need no action are in ', h('a', {href: more}, 'the list of all unknown ones'), '.') : null,
+		more ? h('p', {class: 'hint'}, 'Older writes that block nothing are in ', h('a', {href: more}, 'the list of all unknown ones'), '.') : null,
 	];
 }
 
@@ -243,7 +245,7 @@ export const unknown = {
 		async function loadQuiet(expected) {
 			const {items = []} = expected > 0 ? await fetchPage('/api/operations', 'operations', {...filter, state: 'unknown'}, ROWS) : {};
 			const quiet = items.filter((item) => !item.needs_operator), finishing = quiet.filter((item) => !item.unblocked_by);
-			const more = items.length === ROWS && quiet.length < expected, now = quiet.map((item) => item.id + item.unblocked_by).join() + more;
+			const more = items.length === ROWS && quiet.length < expected, now = quiet.map((item) => item.id + item.unblocked_by + mayBeRepeated(item)).join() + more;
 
 			if (now !== drawnQuiet)
 				replace(others, quietSections(finishing, quiet.filter((item) => item.unblocked_by), more && query('#/operations', {...filter, state: 'unknown'})));

@@ -91,7 +91,7 @@ enum report_kind {
 	REPORT_QUEUED,
 	REPORT_FINISHING,
 	REPORT_UNFINISHED,
-	REPORT_ABANDONED, /* it has no `finish`, and left its queue unmade */
+	REPORT_ABANDONED, /* it has no `finish`, and left its queue or was found unmade */
 	REPORT_EARLIER,	  /* it was pending when this run began */
 
 	REPORT_FINISHED, /* it was made under `finish`, and needs no attention; likewise */
@@ -104,7 +104,8 @@ enum report_kind {
 
 enum report_detail {
 	/* Whether the gateway sends a write by itself. They are even, unlike report_item.action. */
-	DETAIL_MAY_FINISH = -8, /* it has `finish`, and its first attempt has not been judged */
+	DETAIL_RETRY_IS_SENT = -10, /* it does not, but `hold` lets a retry pass */
+	DETAIL_MAY_FINISH = -8,	    /* it has `finish`, and its first attempt has not been judged */
 	DETAIL_WILL_SEND = -6,
 	DETAIL_WILL_NOT_SEND = -4,
 	DETAIL_NEVER_SENDS = -2, /* as is usual, so the text does not say it */
@@ -146,6 +147,7 @@ struct report_item {
 		int64_t content;      /* digest of the request; odd */
 		int64_t age_ms;	      /* of the oldest write that a REPORT_REPLAYED item counts */
 		int64_t finish_by_ms; /* of REPORT_FINISHING and DETAIL_MAY_FINISH; or 0 */
+		int64_t hold_end_ms;  /* of DETAIL_RETRY_IS_SENT */
 	};
 	union {
 		int64_t action; /* from REPORT_REPLAYED on: an odd digest of its name */
@@ -188,10 +190,10 @@ static inline bool report_is_background(enum report_kind kind)
 	return kind >= REPORT_QUEUED && kind <= REPORT_EARLIER;
 }
 
-/* One of the four details about sending; or 0. */
+/* One of the details about sending; or 0. */
 static inline int64_t report_sending(const struct report_item *item)
 {
-	return item->detail >= DETAIL_MAY_FINISH && item->detail <= DETAIL_NEVER_SENDS &&
+	return item->detail >= DETAIL_RETRY_IS_SENT && item->detail <= DETAIL_NEVER_SENDS &&
 			       item->detail % 2 == 0
 		       ? item->detail
 		       : 0;

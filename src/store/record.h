@@ -157,13 +157,14 @@ struct store_operation {
 	bool was_uncertain; /* an attempt may have executed; only an operator clears this */
 	int64_t tenant;	    /* digest of its tenant-selecting headers; 0: not recorded */
 	struct store_origin origin;
-	struct str header_digests;   /* of its first request; empty: not recorded */
-	struct str refusal;	     /* failed, and a retry may correct it: see correctable.h */
-	bool is_corrected;	     /* a corrected retry has taken over its key; out: find, list */
-	bool was_denied;	     /* by an approver; out: find, list */
-	bool blocks_nothing;	     /* it is unknown, but needs no operator; out: find, list */
-	bool is_version_2;	     /* it has rules, and a version 2 file claimed it; out */
-	bool is_stalled;	     /* in: settle. Read it with record_is_stalled() */
+	struct str header_digests; /* of its first request; empty: not recorded */
+	struct str refusal;	   /* failed, and a retry may correct it: see correctable.h */
+	bool is_corrected;	   /* a corrected retry has taken over its key; out: find, list */
+	bool has_successor;	   /* it had no effect, and a later write took its key; the same */
+	bool was_denied;	   /* by an approver; out: find, list */
+	bool blocks_nothing;	   /* it is unknown, but needs no operator; out: find, list */
+	bool is_version_2;	   /* it has rules, and a version 2 file claimed it; out */
+	bool is_stalled;	   /* in: settle. Read it with record_is_stalled() */
 	enum send_obstacle obstacle; /* never stored: the admin API adds it */
 
 	/* Only in version 2; see enum rule_flag. */

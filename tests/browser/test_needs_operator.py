@@ -32,4 +32,4 @@ def test_an_unprotected_write_is_left_out_and_explained(page, gate, upstream):
     page.press('Resolve 1 operation…')
     page.wait_text('1 operation will be resolved')
     page.open(f'operations/{put}')
-    page.wait_text('No action is needed')
+    page.wait_text('Check the upstream for a duplicate')

@@ -6,7 +6,7 @@ from typing import Iterator
 import pytest
 
 from contract.finishing import LOST, Shop
-from contract.states import NO_WAIT, STATES, approve, hold, reach, settings  # noqa: F401
+from contract.states import FOLLOWED, NO_WAIT, STATES, approve, hold, reach, settings  # noqa: F401
 from harness.gate import Gate
 from harness.upstream import Upstream
 from harness.waiting import eventually
@@ -37,6 +37,17 @@ def test_every_state(page: Page, gate: Gate, upstream: Upstream) -> None:
         assert ('gateway will send it by itself' in page.text) == (state.will_send and not is_stalled), name
         assert ('the gateway sends it at once' in page.text) == (
             state.if_not_executed == 'send' and not state.will_send), name
+        assert ('a retry is sent from' in page.text) == (state.action == 'hold'), name
+
+
+def test_possible_duplicate_is_not_called_harmless(page: Page, gate: Gate, upstream: Upstream) -> None:
+    first = reach(gate, upstream, 1, FOLLOWED['repeated'])[1]
+    page.use_link()
+    for path, text in [('unknown', '1 may have been made twice'),
+                       (f'operations/{first.operation}', 'Check the upstream for a duplicate')]:
+        page.open(path)
+        page.wait_text(text)
+        assert 'no action' not in page.text.lower()
 
 
 @pytest.mark.every_case

@@ -68,6 +68,8 @@ static bool is_settled(const struct store_requests *writes, const struct run_tot
 	row = last_attempt(writes, &id);
 	if (has_kind(item, REPORT_NOT_SENT))
 		return is_one && row && operation_is_terminal(row->state);
+	if (has_kind(item, REPORT_ABANDONED))
+		return is_one && row && row->state == STATE_COMPLETED;
 	if (is_open) /* its gateway follows up its unknown writes, whose client may still retry */
 		return false;
 	if (has_kind(item, REPORT_UNSEEN))

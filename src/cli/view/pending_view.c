@@ -2,6 +2,7 @@
 #include "cli/view/pending_view.h"
 
 #include "base/terminal.h"
+#include "core/rules/tool_call.h"
 
 #include <stdio.h>
 
@@ -86,6 +87,21 @@ static void append_sending(const struct json_value *operation, struct buf *out)
 	buf_append_str(out, STR(". Do not make it another way.\n"));
 }
 
+static struct str retry_sent_from(const struct json_value *operation)
+{
+	return json_member_str(op_member(operation, "next_action"), "retry_sent_from");
+}
+
+void pending_view_hold(const struct json_value *operation, struct buf *out)
+{
+	if (!retry_sent_from(operation).len)
+		return;
+	buf_append_str(out, STR("Under unique.hold, a retry is sent from "));
+	terminal_append(out, retry_sent_from(operation));
+	buf_printf(out, "%s, and may make a second write.\n",
+		   op_is(operation, "method", TOOL_CALL_METHOD) ? " after one refusal" : "");
+}
+
 void pending_view_earlier(const struct json_value *operation, struct buf *out)
 {
 	const struct json_value *write = op_member(operation, "earlier_unknown");
@@ -115,6 +131,7 @@ static void append_standing(const struct json_value *operation, struct buf *out)
 	if (!cause.len ||
 	    (pending_is_sent_if_not_executed(operation) && !op_is_true(operation, "will_send")))
 		append_sending(operation, out);
+	pending_view_hold(operation, out);
 }
 
 static const char *unblocked_text(struct str unblocked_by)
@@ -190,6 +207,9 @@ void pending_view_list(const struct json_value *operations, struct str options, 
 		    (op_member(operation, "remedies") && !unknown++)) {
 			buf_append_byte(out, '\n');
 			pending_view_next(operation, options, out);
+		} else if (retry_sent_from(operation).len) {
+			buf_append_byte(out, '\n');
+			append_standing(operation, out);
 		}
 	}
 }

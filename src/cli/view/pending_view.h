@@ -22,6 +22,9 @@ bool pending_is_sent_if_not_executed(const struct json_value *operation);
 /* Whether it is unknown, and a retry was or may have been sent anyway. */
 bool pending_may_be_repeated(const struct json_value *operation);
 
+/* Says from when `hold` lets its retry be sent, if it does. */
+void pending_view_hold(const struct json_value *operation, struct buf *out);
+
 /* Whether its retry gets 410 after op resolve --happened without a response. */
 bool pending_needs_response(const struct json_value *operation);
 

@@ -91,6 +91,7 @@ void resolve_view_write(const struct json_value *write, struct str options, stru
 	if (op_is_true(write, "will_send"))
 		op_append_fact(out, "Next",
 			       STR("If it is missing, the gateway sends it. You can skip it."));
+	pending_view_hold(write, out);
 	preview_view_request(write, mem, out);
 	if (!resolve_view_offers(write, STR("")) && op_member(write, "remedies"))
 		pending_view(write, options, out);

@@ -402,12 +402,15 @@ static int64_t recovery_ms(const struct next_facts *facts)
 /* A new key is safe only if the write certainly had no effect. */
 static enum advice advice_after_end(const struct store_operation *write)
 {
-	if (write->was_denied || write->blocks_retries)
+	if (write->was_denied || write->blocks_retries ||
+	    (write->has_declared_key && record_is_forbidden(write)))
 		return ADVICE_HUMAN;
 	if (write->is_corrected || write->state == STATE_COMPLETED)
 		return ADVICE_STOP; /* after a correction, the key's newest operation decides */
 	if (write->is_suspended && record_is_replaced(write))
 		return ADVICE_SAME_KEY; /* a new key would repeat its replacement */
+	if (write->has_successor)
+		return ADVICE_STOP; /* a new key could repeat that write */
 	if (write->state == STATE_FAILED && write->write_count)
 		return ADVICE_QUERY; /* a new key would repeat its HTTP writes */
 	/* Without a probe's or an operator's decision, such a status proves nothing. */
@@ -538,6 +541,7 @@ static void advise_operator(const struct next_facts *facts, struct next_action *
 		 next->exemption == EXEMPT_REPEATED || next->exemption == EXEMPT_REPEAT_WINDOW);
 	if (next->exemption)
 		return;
+	next->hold_end_ms = next_hold_end_ms(&facts->policy, write);
 	if (is_unknown && is_finishing)
 		next->finish_end = finish_obstacle(facts->policy.action, write,
 						   facts->now_ms - OVERDUE_AFTER_MS);

@@ -149,6 +149,7 @@ struct next_action {
 	enum next_step if_not_executed; /* with REMEDY_RESOLVE: after op resolve --did-not */
 	bool needs_response;  /* likewise: after --happened, a retry gets 410 unless one is given */
 	bool may_be_repeated; /* it is unknown, and a retry was or may have been sent anyway */
+	int64_t hold_end_ms;  /* from then on, `hold` lets a retry pass the operator; or 0 */
 	bool cancel_only_stops; /* op cancel ends the gateway's sending, but not the operation */
 };
 

@@ -79,18 +79,22 @@ static void describe_failure(const struct store_operation *write, struct report_
 
 /* A wrapper's write may be under another file than its run's, and then keeps what its call said. */
 static void describe_sending(const struct settings *settings, const struct store_operation *write,
-			     enum next_send send, struct report_item *item)
+			     const struct next_action *next, struct report_item *item)
 {
 	if (write->state == STATE_UNKNOWN && !operation_action(settings, write))
 		return;
-	if (send == SEND_PLANNED)
+	if (next->send == SEND_PLANNED)
 		item->detail = DETAIL_WILL_SEND;
-	else if (send || (write->state == STATE_RUNNING && !record_is_finishing(write)))
+	else if (next->send || (write->state == STATE_RUNNING && !record_is_finishing(write)))
 		item->detail = 0;
 	else if (write->is_dispatched || write->is_stopped || report_is_background(item->kind))
 		item->detail = DETAIL_WILL_NOT_SEND;
 	else
 		item->detail = DETAIL_NEVER_SENDS;
+	if (next->hold_end_ms && !next->send && item->kind == REPORT_UNKNOWN) {
+		item->detail = DETAIL_RETRY_IS_SENT;
+		item->hold_end_ms = next->hold_end_ms;
+	}
 }
 
 /* A write that the gateway began to finish, and that has not been made or passed on. */
@@ -146,6 +150,7 @@ static void report_background(const struct request *request, const struct report
 	const struct report_item *listed = run_report_find(report, &request->result.id);
 	struct report_item item =
 		listed ? *listed : (struct report_item){.id = write->id, .place = *place};
+	struct next_action next;
 
 	if (!operation_id_equal(&write->id, &request->result.id) ||
 	    write->state != request->result.state || !operation_is_open(write->state) ||
@@ -161,7 +166,9 @@ static void report_background(const struct request *request, const struct report
 		item.kind = REPORT_QUEUED;
 	if (!report_is_open(item.kind))
 		return;
-	describe_sending(settings, write, promise_will_send(request), &item);
+	next = promise_next_action(request, *write);
+	next.send = promise_will_send(request);
+	describe_sending(settings, write, &next, &item);
 	run_report_add(report, &item);
 }
 
@@ -231,6 +238,17 @@ static void describe_earlier(const struct store_operation *write, struct report_
 	item->detail = 0;
 }
 
+/* Its client was left in doubt. No other write has taken its place, and nobody has stopped it. */
+static bool is_found_unmade(const struct store_operation *write, enum report_kind listed)
+{
+	if (listed != REPORT_UNKNOWN && (listed != REPORT_ABANDONED || write->is_suspended))
+		return false;
+	if (write->is_followed || write->has_successor)
+		return false;
+	return record_awaits_retry(write) || write->reason_code == REASON_LAPSED ||
+	       (write->state == STATE_FAILED && write->decider == DECIDER_PROBE);
+}
+
 /* For a write that is no longer unknown. REPORT_NONE: it needs no line. */
 static enum report_kind kind_after(const struct store_operation *write, enum report_kind listed)
 {
@@ -245,7 +263,7 @@ static enum report_kind kind_after(const struct store_operation *write, enum rep
 		return REPORT_NONE;
 	if (write->state == STATE_COMPLETED)
 		return REPORT_UNSEEN;
-	if (write->is_unfinished && !write->has_finish)
+	if ((write->is_unfinished && !write->has_finish) || is_found_unmade(write, listed))
 		return REPORT_ABANDONED;
 	if (has_ended)
 		return REPORT_NONE;
@@ -288,9 +306,11 @@ void open_write_review(const struct settings *settings, const struct store_comma
 		item.action = hash_to_int(write->action) | 1;
 	if (item.kind == REPORT_ABANDONED)
 		item.detail = DETAIL_WILL_NOT_SEND;
-	if (operation_is_open(write->state) && report_is_open(item.kind))
-		describe_sending(settings, write, next_action_of(settings, write, now_ms).send,
-				 &item);
+	if (operation_is_open(write->state) && report_is_open(item.kind)) {
+		const struct next_action next = next_action_of(settings, write, now_ms);
+
+		describe_sending(settings, write, &next, &item);
+	}
 	if (item.kind)
 		run_report_add(report, &item);
 	else

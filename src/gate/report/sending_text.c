@@ -20,6 +20,9 @@ void report_write_sending(const struct report_item *line, struct buf *out)
 	if (line->detail == DETAIL_WILL_SEND && line->kind == REPORT_FINISHING) {
 		time_format(line->finish_by_ms, until);
 		buf_printf(out, ", until %s", until);
+	} else if (line->detail == DETAIL_RETRY_IS_SENT) {
+		time_format(line->hold_end_ms, until);
+		buf_printf(out, "; under unique.hold, a retry is sent from %s", until);
 	}
 }
 

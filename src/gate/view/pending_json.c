@@ -118,6 +118,8 @@ static void write_step(struct json_writer *json, const struct store_operation *o
 		json_pair(json, "if_not_executed", str_from(steps[next->if_not_executed].name));
 	if (operation->state == STATE_UNKNOWN && next->needs_response)
 		json_put_boolean(json, "needs_response", true);
+	if (next->hold_end_ms)
+		json_put_time(json, "retry_sent_from", next->hold_end_ms);
 	if (next->may_be_repeated)
 		json_put_boolean(json, "may_be_repeated", true);
 	json_close_object(json);

@@ -192,11 +192,28 @@ static int read_listed_error(struct ledger *ledger, struct arena *mem,
 	return r == FAIL_UNPLANNED ? 0 : MIN(r, 0);
 }
 
+/* Sets is_corrected and has_successor. The key is its business key, if it has one. */
+static int read_later_use_of_key(struct ledger *ledger, struct store_operation *record)
+{
+	int64_t op = id_op(&record->id), newest = op;
+	struct ledger_rule rule;
+	int r = ledger_read_is_corrected(ledger, record);
+
+	if (r != 0 || !claim_may_retry(record))
+		return r;
+	if (!record->has_declared_key)
+		r = ledger->rows->find_token(ledger, record->account, record->token, &newest);
+	else if ((r = ledger_read_rule(ledger, op, &rule)) == 0)
+		r = ledger->rows->find_hash(ledger, KIND_IDENTITY, &rule.identity, &newest);
+	record->has_successor = r == 0 && newest != op;
+	return MIN(r, 0);
+}
+
 /* A list must give the same advice as a find, so it reads what that depends on. */
 static int read_listed_facts(struct ledger *ledger, struct arena *mem,
 			     struct store_operation *record)
 {
-	int r = ledger_read_is_corrected(ledger, record);
+	int r = read_later_use_of_key(ledger, record);
 
 	if (r == 0 &&
 	    (may_need_resend(record) || record->state == STATE_QUEUED || claim_may_retry(record)))
@@ -307,7 +324,7 @@ int ledger_find(struct ledger *ledger, struct store_command *command, bool *out_
 	if (r == 0 && command->with_repeats)
 		r = ledger_read_repeats(ledger, command, record);
 	if (r == 0)
-		r = ledger_read_is_corrected(ledger, record);
+		r = read_later_use_of_key(ledger, record);
 	if (r == 0)
 		r = ledger_read_summary(ledger, command->mem, record);
 	if (r == 0)

@@ -20,7 +20,11 @@ ACTIONS = {name: {'probe': None} | rules for name, rules in {
     'keyed': {'unique': None},
     'natural': {'unique': None, 'natural': True},
     'hold': {'unique': {'per': 'content', 'hold': '10m'}},
+    'brief-hold': {'unique': {'per': 'content', 'hold': '0s'}},
+    'content': {'unique': {'per': 'content'}},
+    'header': {'unique': {'by': ['header:Idempotency-Key']}},
     'probe': {'probe': SLOW},
+    'quick-probe': {'probe': PROBE},
     'key': KEY,
     'finish': {'probe': SLOW, 'finish': '2h'},
     'approved': APPROVAL,
@@ -60,6 +64,10 @@ def decide(*words: str) -> Callable[[Shop, Response], None]:
         shop.wait(first, state='unknown')
         shop.operate(words[0], first, *words[1:])
     return run
+
+
+def retry(shop: Shop, first: Response) -> None:
+    assert shop.send(key=f'key-{shop.number}', headers=NO_WAIT).operation != first.operation
 
 
 @dataclasses.dataclass
@@ -105,6 +113,18 @@ STATES = {
                                       then=(approve,)),
     'outbox-and-lost': unknown('outbox-probe', 'probe', 'query', LATER, will_send=True, if_not_executed='send'),
     'not-executed': State('plain', LOST, 'queued', 'retry', 'same_key', then=(decide('resolve', '--did-not'),)),
+    'found-absent': State('quick-probe', LOST, 'queued', 'retry', 'same_key'),
+    'forbidden': State('plain', LOST, 'failed', None, 'human', then=(decide('resolve', '--did-not', '--no-retry'),)),
+    'forbidden-keyed': State('keyed', LOST, 'failed', None, 'new_key',
+                             then=(decide('resolve', '--did-not', '--no-retry'),)),
+    'declined-by-content': State('content', 402, 'failed', None, 'new_key'),
+}
+
+# A later write has the key, so only the first one's ID leads to it.
+FOLLOWED = {
+    **{f'retried-{action}': State(action, 402, 'failed', None, 'stop', then=(retry,))
+       for action in ('plain', 'content', 'header')},
+    'repeated': State('brief-hold', LOST, 'unknown', 'none', 'human', then=(retry,)),
 }
 
 

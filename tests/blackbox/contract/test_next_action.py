@@ -19,7 +19,7 @@ from harness.upstream import Upstream
 from harness.waiting import eventually
 
 from .finishing import Shop
-from .states import NO_WAIT, STATES, hold, reach, settings  # noqa: F401
+from .states import FOLLOWED, NO_WAIT, STATES, hold, reach, settings  # noqa: F401
 
 ACTORS = {None: None, 'retry': 'client', 'approve': 'approver', 'decide': 'operator'}
 PROXY = f'127.0.0.1:{reserve()}'
@@ -66,6 +66,7 @@ def test_views_agree(gate: Gate, upstream: Upstream, number: int, name: str) -> 
         assert ('gateway will send it' in text) == (
             wanted.will_send and wanted.state != 'running' and 'stalled_by' not in operators[0])
         assert ('the gateway sends it at once' in text) == (wanted.if_not_executed == 'send' and not wanted.will_send)
+        assert (f'a retry is sent from {action.get("retry_sent_from")}' in text) == (wanted.action == 'hold')
         assert set(re.findall(f'counterfoil (?:op )?([a-z]+) {id}', text)) == set(operators[0].get('remedies', ()))
 
     clients = [entry(status('')), entry(status(f'?token={token}')), status(f'/{id}')]
@@ -73,9 +74,11 @@ def test_views_agree(gate: Gate, upstream: Upstream, number: int, name: str) -> 
         (clients[2]['retry'] | {'advice': wanted.advice}, wanted.will_send)] * 3
     if wanted.state == 'unknown':
         assert {view['needs_operator'] for view in clients} == {wanted.needs_operator}
-    if wanted.step != 'retry' and wanted.advice != 'same_key':  # so a retry sends nothing
+    if wanted.step != 'retry' and wanted.advice != 'same_key' and wanted.action != 'content':  # it sends nothing
         retry = shop.send(key=token, headers=NO_WAIT)
         assert (retry.operation, retry.get('Operation-State')) == (id, wanted.state)
+        if name.startswith('forbidden'):
+            assert retry.json()['retry']['advice'] == wanted.advice
         if wanted.state == 'unknown':
             assert (retry.get('Operation-Will-Send') == 'true') == wanted.will_send
     assert len(shop.statuses) == (wanted.plan is not None)
@@ -87,6 +90,20 @@ def test_views_agree(gate: Gate, upstream: Upstream, number: int, name: str) -> 
             assert (after['next_action']['what'], after['due'], shop.made) == ('retry', None, [])
             shop.send(key=token)
         eventually(lambda: len(shop.made) == 1)
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('name', FOLLOWED)
+def test_no_view_invites_a_repeat_of_a_later_write(gate: Gate, upstream: Upstream, number: int, name: str) -> None:
+    wanted = FOLLOWED[name]
+    shop, first = reach(gate, upstream, number, wanted)
+    headers = [('Counterfoil-Key', shop.key), ('Authorization', 'Bearer old')]
+    views = [gate.get(f'/.counterfoil/operations/{first.operation}', headers=headers).json(),
+             gate.get('/.counterfoil/operations', headers=headers).json()['operations'][-1]]
+    assert [(view['id'], view['retry']['advice']) for view in views] == [(first.operation, wanted.advice)] * 2
+    text = op(gate, 'show', first.operation).stdout
+    assert 'No action' not in text and ('for a duplicate' in text) == (wanted.state == 'unknown')
+    assert len(shop.made) == 1
 
 
 class ShopInRun(Shop):
@@ -118,6 +135,9 @@ def test_runs_report_agrees(gate: Gate, upstream: Upstream, number: int, name: s
     assert ('the gateway will send it' in report) == wanted.will_send, report
     if wanted.needs_operator or wanted.will_send or wanted.step == 'approve':
         assert first.operation in report
+    assert ('a retry is sent from 20' in report) == (wanted.action == 'hold'), report
+    if name in ('found-absent', 'not-executed'):
+        assert 'was not made' in report and first.operation in report
     if wanted.state == 'completed':
         assert first.operation not in report
 

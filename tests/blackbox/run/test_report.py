@@ -134,7 +134,7 @@ def test_path_is_escaped_masked_and_cut(shell, api, path, shown):
     assert shown + ': possible duplicate' in line and 'AAHdq' not in stderr and '\x1b' not in stderr
 
 
-@pytest.mark.parametrize('verdict, kinds', [('--happened', ['unseen']), ('--did-not', None)])
+@pytest.mark.parametrize('verdict, kinds', [('--happened', ['unseen']), ('--did-not', ['unsent'])])
 def test_resolved_write_is_no_longer_unknown(shell, api, verdict, kinds):
     run = shell.open(*protect(shell, api))
     get = shell.console()
