@@ -52,6 +52,10 @@ class Simulation(unittest.TestCase):
             for part in 'with ok: false', 'returns a page', 'an RPC error', 'a doubtful status':
                 self.assertIn(part, summary)
 
+    def test_client_waits_for_a_store_that_fails_after_its_success(self):
+        summary = self.assert_passes('--script', CASES / 'contract-store-fails-after-success.txt', '--count', 5)
+        self.assertIn('fails after a success', summary)
+
     def test_retry_gets_a_replaced_response(self):
         summary = self.assert_passes('--script', CASES / 'contract-replaced-response.txt', '--count', 5)
         self.assertIn('replacement: a retry gets it', summary)
@@ -67,8 +71,7 @@ class Simulation(unittest.TestCase):
                      'operation-cancelled', 'is acknowledged', 'is inconclusive', 'nothing is held',
                      'a repeat is sent', 'was not given', 'times out silently', 'possible-repeat',
                      'returns another item', 'a rewritten item', 'cap-exceeded', 'cap-amount', 'in a new period',
-                     'cap: is listed', 'a retry gets 410', 'fails after a success', 'with ok: false',
-                     'polled for a retry'):
+                     'cap: is listed', 'a retry gets 410', 'with ok: false', 'polled for a retry'):
             self.assertIn(part, summary)
 
     def test_unknown_writes_are_finished_or_repeated_as_declared(self):
