@@ -2,7 +2,7 @@
  * The table of operations, and the page of one with its whole history.
  */
 import {h, replace, said, saidInParts, when, moment, state, stateName, badge, count, facts, fingerprint, who, operationLink, runLink, field} from './dom.js';
-import {get, post, query} from './api.js';
+import {get, query} from './api.js';
 import {earlierUnknown} from './approvals.js';
 import {requestPreview, storedResponse} from './contents.js';
 import {timeline, groupOf, outcomeName, withFailure} from './charts.js';
@@ -10,6 +10,7 @@ import {heldCard} from './held.js';
 import {businessKey, isClientKey, keyAfter, keyCell, refusalMark, refusalNotice} from './keys.js';
 import {table} from './list.js';
 import {otherKeys, proofButton} from './proof.js';
+import {responseCheck} from './response_check.js';
 
 const PERMANENT_MS = 900 * 365 * 86400 * 1000;
 const STORED_ATTEMPTS = 64, DUPLICATE_STEPS = 8;
@@ -287,18 +288,20 @@ function referenceInput() {
 /* `extra` is one of the inputs above, if the decision takes one. */
 function decisionForm(operation, verb, label, danger, done, extra) {
 	const why = h('input', {name: 'why', required: true, pattern: '.*\\S.*', maxlength: 2000, autocomplete: 'off'});
-	const alert = h('p', {class: 'alert', role: 'alert'});
+	const alert = h('p', {class: 'alert', role: 'alert'}), check = responseCheck();
 
 	return h('form', {class: 'answer-form', onsubmit: async (event) => {
 		event.preventDefault();
 		try {
-			await post(`/api/operations/${encodeURIComponent(operation.id)}/${verb}`, {why: why.value.trim(), ...extra?.values()});
+			replace(alert);
+			if (!await check.send(`/api/operations/${encodeURIComponent(operation.id)}/${verb}`, {why: why.value.trim(), ...extra?.values()}))
+				return;
 			event.target.dataset.sent = '';
 			done();
 		} catch (problem) {
 			alert.textContent = problem.message;
 		}
-	}}, extra?.element ?? null, field('Reason', why, danger), alert, h('div', {class: 'buttons'}, h('button', {type: 'submit', class: 'danger'}, label)));
+	}}, extra?.element ?? null, field('Reason', why, danger), check.element, alert, h('div', {class: 'buttons'}, h('button', {type: 'submit', class: 'danger'}, label)));
 }
 
 export function isResolvableJob(operation) {

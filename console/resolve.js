@@ -4,9 +4,9 @@
  *
  * A form takes its card, which has `operation`, close() and done(text).
  */
-import {h, field} from './dom.js';
-import {post} from './api.js';
+import {h, field, replace} from './dom.js';
 import {isResolvableJob, isSentIfNotExecuted, responseInput} from './operations.js';
+import {responseCheck} from './response_check.js';
 
 function checkbox(name, label, checked) {
 	const input = h('input', {type: 'checkbox', name, checked});
@@ -17,8 +17,8 @@ function checkbox(name, label, checked) {
 const seenEpoch = (operation) => (operation.needs_operator || !isResolvableJob(operation) ? operation.epoch : undefined);
 
 /* `effect` describes the current input, and `outcome` the operation as the decision left it. */
-function answerForm(card, {label, style, evidence, epoch = seenEpoch(card.operation), controls, values, effect, outcome}) {
-	const {operation} = card;
+function answerForm(card, {label, style, evidence, epoch = seenEpoch(card.operation), controls, difference, values, effect, outcome}) {
+	const {operation} = card, check = responseCheck(difference);
 	const why = h('textarea', {rows: 2, name: 'why', required: true, maxlength: 2000}, evidence);
 	const shown = h('p', {class: 'effect', role: 'status'}, effect()), alert = h('p', {class: 'alert', role: 'alert'});
 	const send = h('button', {type: 'submit', class: style}, label);
@@ -32,14 +32,20 @@ function answerForm(card, {label, style, evidence, epoch = seenEpoch(card.operat
 		}
 		send.disabled = true;
 		try {
-			card.done(outcome(await post(`/api/operations/${encodeURIComponent(operation.id)}/resolve`, {...values(), why: why.value.trim(), epoch})));
+			const resolved = await check.send(`/api/operations/${encodeURIComponent(operation.id)}/resolve`, {...values(), why: why.value.trim(), epoch});
+
+			replace(alert);
+			if (resolved) {
+				card.done(outcome(resolved));
+				return;
+			}
 		} catch (problem) {
 			alert.textContent = problem.message;
-			send.disabled = false;
 		}
+		send.disabled = false;
 	}
 	return h('form', {class: 'answer-form', onsubmit: submit, onchange: () => { shown.textContent = effect(); }},
-		field('Evidence', why, 'How you checked the outcome. It goes into the audit log.'), controls, shown, alert,
+		field('Evidence', why, 'How you checked the outcome. It goes into the audit log.'), controls, shown, check.element, alert,
 		h('div', {class: 'buttons'}, send, h('button', {type: 'button', class: 'plain', onclick: () => card.close()}, 'Back')));
 }
 
@@ -71,15 +77,16 @@ export function executedForm(card) {
 }
 
 /* For a hit of a search at attempt `epoch`. Only `preview` is shown, because `response` is not masked. */
-export function foundForm(card, response, preview, epoch) {
+export function foundForm(card, {response, difference}, preview, epoch) {
 	return answerForm(card, {
 		label: 'Mark as executed',
 		style: 'primary',
 		evidence: 'A search of the upstream found it.',
 		epoch,
-		controls: preview,
+		difference,
+		controls: [preview, h('div', {class: 'buttons'}, h('button', {type: 'button', onclick: () => card.ask(() => executedForm(card))}, 'Type the response instead…'))],
 		values: () => ({happened: true, response}),
-		effect: () => 'The write is never sent again. The client’s retry gets this response.',
+		effect: () => 'The write is never sent again. The client’s retry gets this result as it is.',
 		outcome: afterExecuted,
 	});
 }

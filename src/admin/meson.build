@@ -16,7 +16,7 @@ console_pages = [
   'index.html', 'style.css', 'icon.svg', 'api.js', 'app.js', 'approvals.js', 'charts.js', 'dom.js',
   'operations.js', 'system.js', 'unknown.js', 'verification.js', 'bulk.js', 'list.js',
   'contents.js', 'proof.js', 'run_report.js', 'search.js', 'held.js', 'runs.js', 'resolve.js',
-  'upstream_search.js',
+  'upstream_search.js', 'response_check.js',
   'keys.js', 'caps.js', 'notices.js',
 ]
 embedded = {'openapi.json': files('../../docs/openapi.json')}

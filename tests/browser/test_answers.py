@@ -128,11 +128,35 @@ def test_search_that_decides_nothing(page: Page, gate: Gate, upstream: Upstream)
         page.wait_for('input[name=search]').clear()
         page.write('input[name=search]', search + '\n')
         page.wait_text(shown)
-        assert 'Mark as not executed…' not in page.buttons()
+        assert ('Mark as not executed…' in page.buttons()) == shown.startswith('<img')
     page.press('Use this result…')
-    page.wait_text('The client’s retry gets this response.')
+    page.wait_text('The client’s retry gets this result as it is.')
     assert 'hunter2' not in page.driver.page_source and not page.all('main img')
     assert shop.show(first)['state'] == 'unknown'
+
+
+def test_doubtful_hit_is_confirmed_or_typed(page: Page, gate: Gate, upstream: Upstream) -> None:
+    shop, first = reach(gate, upstream, 1, STATES['lost'])
+    upstream.plan('/find', answer(200, [('Content-Type', 'application/json')], b'{"orders": null}', works=False))
+    page.use_link()
+    page.press('Search the upstream…')
+    page.wait_for('input[name=search]').clear()
+    page.write('input[name=search]', '/find\n')
+    page.wait_text('found 1 result, but no exact match')
+    page.press('Use this result…')
+    page.press('Mark as executed')
+    page.wait_text('Nothing was recorded yet. The response has no value')
+    page.shot('response-warning')
+    page.press('Type the response instead…')
+    page.write('textarea[name=response]', f'[{RESPONSE}]')
+    page.write('textarea[name=why]', 'looked it up')
+    page.press('Mark as executed')
+    page.wait_text('The response is a list')
+    assert shop.show(first)['state'] == 'unknown'
+    page.wait_for('input[name=confirm]').click()
+    page.press('Mark as executed')
+    page.wait_text('The client’s retry gets the stored response.')
+    assert 'Confirmed despite a warning' in shop.show(first)['reason']
 
 
 def test_api_key_is_told_how_to_search(page: Page, gate: Gate, upstream: Upstream) -> None:

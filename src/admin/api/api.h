@@ -266,6 +266,13 @@ void api_list_secrets(struct api_call *call);
 void api_set_secret(struct api_call *call);
 void api_remove_secret(struct api_call *call);
 
+/*
+ * api_response_check.c: answers with the warnings about a response that has been read and compared.
+ * call->command is its write. Replaces call->state.
+ */
+struct decision;
+void api_check_response(struct api_call *call, const struct decision *decision);
+
 /* Records in the audit log what the caller did with call->command.operation. `event` is a literal.
  */
 void api_audit_operation(const struct api_call *call, const char *event, struct str why);

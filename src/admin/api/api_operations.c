@@ -273,6 +273,29 @@ static void decided(struct store_command *command)
 		api_find_operation(call, &deciding->id, found);
 }
 
+/* The history and the audit log keep what the operator overruled. */
+static const char *weigh_confirmation(struct decision *decision, struct arena *mem)
+{
+	struct str difference = decision->difference, text;
+
+	if (decision->is_dry_run || (!decision->is_confirmed && !difference.len))
+		return NULL;
+	if (decision->is_confirmed)
+		text = decision->why = arena_printf(
+			mem, "%.*s (Confirmed despite a warning.%s%.*s)", STR_ARG(decision->why),
+			difference.len ? " " : "", STR_ARG(difference));
+	else
+		text = arena_printf(
+			mem,
+			"%.*s It may be another write's. If the upstream changes such values, "
+			"confirm it "
+			"in a terminal or the console, or mark the field server_assigned.",
+			STR_ARG(difference));
+	if (!text.at)
+		return "The gateway is out of memory.";
+	return decision->is_confirmed ? NULL : text.at;
+}
+
 static void considered(struct store_command *command)
 {
 	struct api_call *call = api_call_of(command);
@@ -315,8 +338,14 @@ static void considered(struct store_command *command)
 	if (decision->response && !wrong && !decision->has_epoch &&
 	    record_has_supplied_response(&seen.operation))
 		wrong = decision_replace(decision, settings, &seen);
+	if (!wrong)
+		wrong = weigh_confirmation(decision, &call->exchange->mem);
 	if (wrong) {
 		api_problem(call, PROBLEM_BODY_MALFORMED, wrong);
+		return;
+	}
+	if (decision->is_dry_run) {
+		api_check_response(call, decision);
 		return;
 	}
 	/* The same verdict again, now with the reference that it lacked. */
@@ -342,6 +371,8 @@ static void decide(struct api_call *call, enum decision_kind kind)
 	if (!deciding || !api_operation_id(call, &deciding->id))
 		return;
 	wrong = decision_read(kind, call->body, &deciding->decision);
+	if (!wrong)
+		wrong = decision_read_checks(call->body, &deciding->decision);
 	if (wrong)
 		api_problem(call, PROBLEM_BODY_MALFORMED, wrong);
 	else if (!decision_by(&deciding->decision, &call->caller, &call->exchange->mem))

@@ -17,8 +17,11 @@ static const struct api_member repeat[] = {
 static const struct api_member snapshot[] = {{"step", true}, {0}};
 static const struct api_member sign_in[] = {{"key", true}, {"link", true}, {0}};
 static const struct api_member resolve[] = {
-	{"happened", false}, {"why", true},	 {"retry", false},	 {"reference", true},
-	{"epoch", false},    {"response", true}, {"business_key", true}, {0},
+	{"happened", false},	{"why", true},
+	{"retry", false},	{"reference", true},
+	{"epoch", false},	{"response", true},
+	{"business_key", true}, {"confirm", false},
+	{"dry_run", false},	{0},
 };
 static const struct api_member reference[] = {{"reference", true}, {"why", true}, {0}};
 static const struct api_member probe[] = {{"headers", true}, {0}};

@@ -64,6 +64,55 @@ static void owners_listed(struct store_command *list)
 	end_hit(call, id);
 }
 
+/* NULL, or why the hit cannot be the write's response. Uses state->step, which it begins. */
+static const char *judge_hit(struct api_call *call, struct str response,
+			     struct decision *out_decision)
+{
+	struct upstream_search *state = call->state;
+	const struct store_operation *write = &state->found.operation;
+	const struct settings *settings = gate_settings_of(call->admin->gate, write);
+	const struct json_value text = {.type = JSON_STRING, .string = response};
+	struct decision decision = {.response = &text};
+	const char *wrong;
+
+	arena_init(&state->step, INT32_MAX); /* the request and the hit are bounded */
+	state->found.mem = &state->step;
+	wrong = decision_read_response(&decision, operation_action(settings, write), write,
+				       &state->step);
+	if (!wrong)
+		wrong = decision_compare_response(&decision, settings, &state->found, STR(""));
+	if (!decision.difference.len && !decision.is_recognised)
+		decision.difference = STR("The response has no value that identifies this write. "
+					  "It may be no result at all.");
+	decision.response = NULL;
+	*out_decision = decision;
+	return wrong;
+}
+
+/* Those without a difference, then the others by what they share, then the refused ones. */
+static void order_hits(struct api_call *call)
+{
+	struct upstream_search *state = call->state;
+	struct str *responses = state->search.hits.responses;
+	size_t ranks[SEARCH_HITS_MAX];
+
+	for (size_t i = 0; i < state->search.hits.count; i++) {
+		struct str response = arena_str(&state->mem, responses[i]);
+		struct decision decision;
+		size_t rank = 0, at = i;
+
+		if (!judge_hit(call, response, &decision))
+			rank = decision.difference.len ? 1 + decision.shared : SIZE_MAX;
+		arena_fini(&state->step);
+		for (; at && ranks[at - 1] < rank; at--) {
+			ranks[at] = ranks[at - 1];
+			responses[at] = responses[at - 1];
+		}
+		ranks[at] = rank;
+		responses[at] = response;
+	}
+}
+
 /* Returns the reference of a hit that may be used; or empty. */
 static struct str write_hit(struct api_call *call, struct str response)
 {
@@ -71,13 +120,10 @@ static struct str write_hit(struct api_call *call, struct str response)
 	const struct store_operation *write = &state->found.operation;
 	const struct settings *settings = gate_settings_of(call->admin->gate, write);
 	const struct action *action = operation_action(settings, write);
-	struct decision decision = {
-		.response = &(struct json_value){.type = JSON_STRING, .string = response}};
-	const char *wrong = decision_read_response(&decision, action, write, &state->step);
+	struct decision decision;
+	const char *wrong = judge_hit(call, response, &decision);
 	struct buf preview;
 
-	if (!wrong)
-		wrong = decision_compare_response(&decision, settings, &state->found, STR(""));
 	buf_init(&preview, PREVIEW_MAX);
 	preview_response(settings, action, &decision.answer, &preview);
 	json_open_object(&state->json);
@@ -87,6 +133,7 @@ static struct str write_hit(struct api_call *call, struct str response)
 	buf_fini(&preview);
 	json_put_text(&state->json, "response", wrong ? STR("") : response);
 	json_put_text(&state->json, "refusal", str_from(wrong));
+	json_put_text(&state->json, "difference", wrong ? STR("") : decision.difference);
 	json_put_text(&state->json, "reference", decision.reference);
 	return wrong ? STR("") : decision.reference;
 }
@@ -103,8 +150,6 @@ static void write_next_hit(struct api_call *call)
 		api_json_end(call, 200, &state->body);
 		return;
 	}
-	arena_init(&state->step, INT32_MAX); /* the request and the hit are bounded */
-	state->found.mem = &state->step;
 	reference = write_hit(call, state->search.hits.responses[state->written++]);
 	if (!reference.len) {
 		end_hit(call, NULL);
@@ -127,13 +172,13 @@ static void searched(void *owner, const struct probe_report *report)
 		return;
 	}
 	arena_init(&state->mem, INT32_MAX);
-	for (size_t i = 0; i < hits->count; i++)
-		hits->responses[i] = arena_str(&state->mem, hits->responses[i]);
+	order_hits(call);
 	api_json_begin(json, &state->body);
 	json_open_object(json);
 	json_put_integer(json, "epoch", state->found.operation.epoch);
 	json_pair(json, "target", masked_target(call, report->target));
 	json_put_integer(json, "status", report->status);
+	json_put_boolean(json, "failed", hits->has_failed);
 	json_put_text(json, "note", str_from(report->why));
 	json_put_integer(json, "omitted", (int64_t)hits->omitted);
 	json_name(json, "hits");

@@ -89,6 +89,16 @@ const char *decision_read(enum decision_kind kind, const struct json_value *body
 	return NULL;
 }
 
+const char *decision_read_checks(const struct json_value *body, struct decision *decision)
+{
+	if (!read_flag(body, "confirm", false, &decision->is_confirmed) ||
+	    !read_flag(body, "dry_run", false, &decision->is_dry_run) ||
+	    (!decision->response && (decision->is_confirmed || decision->is_dry_run)))
+		return "\"confirm\" and \"dry_run\" must be true or false, and require "
+		       "\"response\".";
+	return NULL;
+}
+
 /* Whoever holds admin-token is the operator; of others it is said who they are. */
 bool decision_by(struct decision *decision, const struct caller *caller, struct arena *mem)
 {

@@ -32,6 +32,8 @@ struct decision {
 	bool has_happened;   /* resolve: the service acted */
 	bool may_retry;	     /* resolve, if it did not: its caller may send it again */
 	bool blocks_retries; /* cancel: it keeps its business key */
+	bool is_confirmed;   /* resolve: its response counts despite a warning */
+	bool is_dry_run;     /* resolve: only check its response */
 	bool has_epoch;	     /* it is about this sending; else about whichever was the last */
 	uint32_t epoch;
 	struct str why;
@@ -44,6 +46,12 @@ struct decision {
 	bool starts_job;		   /* `answer` shows a job without a final state */
 	struct str job_state;		   /* of that job; or empty */
 	struct store_replacement replaced; /* decision_replace() */
+
+	/* decision_compare_response() */
+	struct str difference; /* a sentence on the fields that contradict the request; or empty */
+	bool is_recognised; /* it has the marker, the business key or a telling value of the request
+			     */
+	size_t shared;	    /* values that it has in common with the request */
 };
 
 /* Its verb: "cancel", "resolve", "release", "reference", "response", "send" and so on. */
@@ -56,17 +64,22 @@ const char *decision_kind_name(enum decision_kind kind);
 const char *decision_read(enum decision_kind kind, const struct json_value *body,
 			  struct decision *out_decision);
 
+/* Likewise `confirm` and `dry_run`, as they apply to a single operation. */
+const char *decision_read_checks(const struct json_value *body, struct decision *decision);
+
 /* Read `response`: a tool result, a JSON body or `curl -i` output. NULL or an error message. */
 const char *decision_read_response(struct decision *decision, const struct action *action,
 				   const struct store_operation *operation, struct arena *mem);
 
 /*
- * After that: NULL, or a message that names the field in which the response contradicts the write.
- * `business_key` selected the write, or is empty.
+ * After that: NULL, or why the response cannot be the write's, as with another business key. An
+ * operator can overrule a mere `difference`. `business_key` selected the write, or is empty.
  */
-const char *decision_compare_response(const struct decision *decision,
-				      const struct settings *settings,
+const char *decision_compare_response(struct decision *decision, const struct settings *settings,
 				      const struct store_command *found, struct str business_key);
+
+/* The result in `body`, without the envelope of MCP or JSON-RPC. NULL unless it is JSON. */
+const struct json_value *decision_result_of(bool is_tool_call, struct str body, struct arena *mem);
 
 /* After those: makes it replace the supplied response of `found`. NULL or an error message. */
 const char *decision_replace(struct decision *decision, const struct settings *settings,

@@ -14,6 +14,7 @@ sources += files(
   'api_probe.c',
   'api_repeat.c',
   'api_resolve.c',
+  'api_response_check.c',
   'api_response_search.c',
   'api_runs.c',
   'api_secrets.c',

@@ -18,6 +18,10 @@
 #include "gate/upstream/marking.h"
 #include "http/answer.h"
 
+#include <sys/param.h>
+
+enum { FIELDS_NAMED = 8, MEMBERS_COUNTED = 64 };
+
 /* Takes the status line and the headers from the start of answer->body. */
 static const char *read_head(struct store_answer *answer, struct buf *kept, struct buf *dropped)
 {
@@ -172,13 +176,11 @@ const char *decision_read_response(struct decision *decision, const struct actio
 					      : wrong;
 }
 
-/* The result without the envelope of MCP or JSON-RPC. NULL unless it is JSON. */
-static const struct json_value *result_of(const struct action *action, struct str body,
-					  struct arena *mem)
+const struct json_value *decision_result_of(bool is_tool_call, struct str body, struct arena *mem)
 {
 	const struct json_value *result = response_json(STR(""), body, mem, NULL);
 
-	if (action->tool.len)
+	if (is_tool_call)
 		return tool_call_content(result, mem);
 	return json_member(result, STR("jsonrpc")) ? json_member(result, STR("result")) : result;
 }
@@ -198,11 +200,13 @@ static const struct json_value *unwrap(const struct json_value *value)
  * a key outside the body, and a write whose request is no longer stored.
  */
 static struct str other_key_part(const struct action *action, const struct store_command *found,
-				 struct str given, const struct json_value *result)
+				 struct str given, const struct json_value *result,
+				 bool *out_has_key)
 {
 	const struct json_value *parts =
 		json_member(response_json(STR(""), found->operation.summary, found->mem, NULL),
 			    STR("business_key"));
+	size_t equal = 0;
 
 	for (size_t i = 0; i < action->unique.count; i++) {
 		const struct rule_part *part = &action->unique.by[i];
@@ -221,10 +225,13 @@ static struct str other_key_part(const struct action *action, const struct store
 		    str_contains(sent.string, STR(APPROVAL_MASK)) ||
 		    str_contains(sent.string, STR(MASK_CUT)))
 			continue;
-		if ((got->type == JSON_STRING || got->type == JSON_NUMBER) &&
-		    !match_values(&sent, got, found->mem))
+		if (got->type != JSON_STRING && got->type != JSON_NUMBER)
+			continue;
+		if (!match_values(&sent, got, found->mem))
 			return part->name;
+		equal++;
 	}
+	*out_has_key |= equal && equal == action->unique.count;
 	return STR("");
 }
 
@@ -256,8 +263,78 @@ static bool shows_marker(const struct store_command *found, const struct json_va
 	       request_marker_match(result, marker.value, text) >= MARKER_EXACT;
 }
 
-const char *decision_compare_response(const struct decision *decision,
-				      const struct settings *settings,
+/* Only orders the hits of a search, so it need not be exact. */
+static size_t count_shared(const struct json_value *sent, const struct json_value *got,
+			   struct arena *mem)
+{
+	size_t count = 0;
+
+	if (!sent || !got)
+		return 0;
+	if (sent->type == JSON_STRING || sent->type == JSON_NUMBER)
+		return (got->type == JSON_STRING || got->type == JSON_NUMBER) &&
+		       match_values(sent, got, mem);
+	for (size_t i = 0;
+	     sent->type == JSON_OBJECT && i < MIN(sent->object.count, MEMBERS_COUNTED); i++)
+		count += count_shared(sent->object.members[i].value,
+				      json_member(got, sent->object.members[i].name), mem);
+	for (size_t i = 0; sent->type == JSON_ARRAY && got->type == JSON_ARRAY &&
+			   i < MIN(sent->array.count, got->array.count);
+	     i++)
+		count += count_shared(sent->array.items[i], got->array.items[i], mem);
+	if (count || !unwrap(sent))
+		return count ? count : count_shared(sent, unwrap(got), mem);
+	return count_shared(unwrap(sent), unwrap(got) ? unwrap(got) : got, mem);
+}
+
+static bool is_in_key(const struct action *action, struct str field)
+{
+	for (size_t i = 0; i < action->unique.count; i++) {
+		struct str part = action->unique.by[i].pointer;
+
+		if (part.len && str_starts_with(field, part) &&
+		    (field.len == part.len || field.at[part.len] == '/'))
+			return true;
+	}
+	return false;
+}
+
+/* A comparison ends at its first contradiction, so this empties each in its copy of the request. */
+static struct str name_differences(const struct match_input *input, struct str field,
+				   struct arena *mem)
+{
+	struct str names = arena_printf(mem, "`%.*s`", STR_ARG(inquiry_show(field, mem)));
+
+	for (size_t i = 1; i < FIELDS_NAMED && field.len; i++) {
+		struct json_value *sent = (struct json_value *)json_at(input->request, field);
+		struct str last = field;
+
+		if (!sent)
+			break;
+		*sent = (struct json_value){.type = JSON_NULL};
+		if (match_hit(input, mem, &field) != MATCH_CONTRADICTS)
+			return names;
+		if (str_equal(field, last))
+			break;
+		names = arena_printf(mem, "%.*s, `%.*s`", STR_ARG(names),
+				     STR_ARG(inquiry_show(field, mem)));
+	}
+	return arena_printf(mem, "%.*s, and perhaps elsewhere", STR_ARG(names));
+}
+
+static const char *refuse_key(struct str field, struct arena *mem)
+{
+	struct str message =
+		arena_printf(mem,
+			     "The response contradicts the request in `%.*s`, so it has another "
+			     "business key. If the upstream changes that field, supply a response "
+			     "with the request's value.",
+			     STR_ARG(inquiry_show(field, mem)));
+
+	return message.at ? message.at : "The response has another business key.";
+}
+
+const char *decision_compare_response(struct decision *decision, const struct settings *settings,
 				      const struct store_command *found, struct str business_key)
 {
 	static const struct rule_inquiry no_probe;
@@ -273,7 +350,8 @@ const char *decision_compare_response(const struct decision *decision,
 	struct match_input input = {
 		.action = action, .inquiry = &no_probe, .is_create = true, .is_identified = true};
 	enum match match = MATCH_NO_EVIDENCE;
-	struct str field = STR(""), message;
+	struct str field = STR("");
+	const struct json_value *result;
 	bool is_rpc = false;
 
 	if (!action)
@@ -284,20 +362,26 @@ const char *decision_compare_response(const struct decision *decision,
 			 STR("result")))
 		return "The response to a JSON-RPC call needs its envelope, such as "
 		       "{\"jsonrpc\": \"2.0\", \"id\": 1, \"result\": {…}}.";
-	input.hit = result_of(action, decision->answer.body, found->mem);
-	if (shows_marker(found, input.hit))
+	result = decision_result_of(action->tool.len, decision->answer.body, found->mem);
+	decision->shared = count_shared(input.request, result, found->mem);
+	decision->is_recognised = shows_marker(found, result);
+	if (decision->is_recognised)
 		return NULL;
-	for (; input.hit && match == MATCH_NO_EVIDENCE; input.hit = unwrap(input.hit)) {
-		input.renamed = input.hit;
-		field = other_key_part(action, found, business_key, input.hit);
-		match = field.len ? MATCH_CONTRADICTS : match_hit(&input, found->mem, &field);
+	for (; result && match == MATCH_NO_EVIDENCE; result = unwrap(result)) {
+		input.hit = input.renamed = result;
+		field = other_key_part(action, found, business_key, result,
+				       &decision->is_recognised);
+		if (field.len)
+			return refuse_key(field, found->mem);
+		match = match_hit(&input, found->mem, &field);
 	}
+	decision->is_recognised |= match > MATCH_COMMON;
 	if (match != MATCH_CONTRADICTS)
 		return NULL;
-	message = arena_printf(found->mem,
-			       "The response contradicts the request in `%.*s`, so it may be "
-			       "another write's. If the upstream changes that field, mark it "
-			       "server_assigned or leave it out of the response.",
-			       STR_ARG(inquiry_show(field, found->mem)));
-	return message.at ? message.at : "The response contradicts the request.";
+	if (is_in_key(action, field)) /* those are compared first */
+		return refuse_key(field, found->mem);
+	field = name_differences(&input, field, found->mem);
+	decision->difference = arena_printf(
+		found->mem, "The response contradicts the request in %.*s.", STR_ARG(field));
+	return decision->difference.at ? NULL : "The response contradicts the request.";
 }

@@ -318,6 +318,8 @@ int admin_client_open(struct admin_client *client, const struct command_call *ca
 		r = read_token(client, option(call, OPTION_KEY_FILE), data.at);
 	if (r != EXIT_DONE)
 		return r;
+	client->is_local = !option(call, OPTION_ADMIN) && !option(call, OPTION_KEY_FILE) &&
+			   !str_equal(client->token_file, STR(KEY_VARIABLE));
 	client->easy = curl_easy_init();
 	return client->easy ? EXIT_DONE : EXIT_NOT_SO;
 }

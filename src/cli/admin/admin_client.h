@@ -50,6 +50,7 @@ struct admin_client {
 	struct str token_file; /* where it came from, for messages */
 	struct str ca_file;    /* PEM to trust; empty: the system's */
 	struct arena mem;      /* everything here and the last answer's tree */
+	bool is_local;	       /* the URL and the admin token are those of a data directory */
 	CURL *easy;
 	long quiet_status; /* an error status that admin_ask() does not print; or 0 */
 

@@ -29,6 +29,11 @@ static void write_resolve_command(struct admin_client *client, struct str gatewa
 {
 	op_append_fact(text, "",
 		       arena_printf(&client->mem, "Run counterfoil op resolve%s", gateway.at));
+	if (client->is_local)
+		op_append_fact(text, "",
+			       arena_printf(&client->mem,
+					    "or, for a browser, counterfoil console%s",
+					    gateway.at));
 }
 
 static void count_repeated(const struct json_value *operation, void *count)

@@ -230,14 +230,18 @@ static bool is_confirmed(void)
 	return false;
 }
 
+static bool can_ask(const struct command_call *call)
+{
+	return !call->options[OPT_YES] && isatty(STDIN_FILENO) && isatty(STDERR_FILENO);
+}
+
 /* A script cannot be asked, so it is only told afterwards. */
 static int confirm_no_response(const struct command_call *call, char id[OPERATION_ID_TEXT + 1])
 {
 	struct admin_client client;
 	int r;
 
-	if (!call->options[OPT_HAPPENED] || call->options[OPT_RESPONSE] || call->options[OPT_YES] ||
-	    !isatty(STDIN_FILENO) || !isatty(STDERR_FILENO))
+	if (!call->options[OPT_HAPPENED] || call->options[OPT_RESPONSE] || !can_ask(call))
 		return EXIT_DONE;
 	r = admin_client_open(&client, call);
 	if (r == EXIT_DONE)
@@ -255,18 +259,24 @@ static int confirm_no_response(const struct command_call *call, char id[OPERATIO
 	return r;
 }
 
-static void print_resolved(const struct command_call *call, struct admin_client *client)
+/* A script is only warned, and the gateway refuses it a response that contradicts the request. */
+static int confirm_response(const struct command_call *call, char id[OPERATION_ID_TEXT + 1],
+			    struct json_writer *json)
 {
-	struct buf out;
+	struct admin_client client;
+	bool has_warned = false;
+	int r = admin_client_open(&client, call);
 
-	admin_print_operation(call, client);
-	if (!op_is(client->json, "state", "completed") ||
-	    op_is_true(op_member(client->json, "response"), "kept"))
-		return;
-	buf_init(&out, BODY_MAX);
-	buf_append_byte(&out, '\n');
-	pending_view_no_response(client->json, admin_gateway_options(call, &client->mem), &out);
-	admin_print_buf(&out);
+	if (r == EXIT_DONE)
+		r = admin_expand_id(&client, id);
+	if (r == EXIT_DONE)
+		r = resolve_check_response(&client, id, buf_str(json->out), STR(""), &has_warned);
+	admin_client_close(&client);
+	if (!has_warned || !can_ask(call))
+		return r;
+	fputs("The retry would get it as it is. Use it anyway? [y/N] ", stderr);
+	json_put_boolean(json, "confirm", true);
+	return is_confirmed() ? EXIT_DONE : EXIT_NOT_SO;
 }
 
 static int resolve_one(const struct command_call *call, const char *operation, int64_t epoch)
@@ -293,8 +303,13 @@ static int resolve_one(const struct command_call *call, const char *operation, i
 		json_name(&json, "epoch");
 		json_integer(&json, epoch);
 	}
+	if (call->options[OPT_RESPONSE] && !body.is_spoiled)
+		r = confirm_response(call, id, &json);
 	json_close_object(&json);
-	return admin_call_operation(call, id, STR("resolve"), &body, print_resolved);
+	if (r == EXIT_DONE)
+		return admin_call_operation(call, id, STR("resolve"), &body, admin_print_operation);
+	buf_fini(&body);
+	return r;
 }
 
 static size_t count_of(const struct buf *targets)
@@ -715,9 +730,9 @@ const struct command command_op_resolve = {
 		"confirmation. The file may add the probe after the write. If a write stays\n"
 		"unknown, the reason is shown and the exit status is 1.\n\n"
 		"The --response file is a JSON body (status 200), an HTTP response as curl -i\n"
-		"prints it, or an MCP tool result. It must not contradict the request. Without\n"
-		"it, retries get 410, so a terminal asks first. To add it later, or to replace a\n"
-		"supplied one, resolve the operation again.\n\n"
+		"prints it, or an MCP tool result. Only a terminal can confirm one that\n"
+		"contradicts the request. Without it, retries get 410, so a terminal asks first.\n"
+		"To add it later, or to replace a supplied one, resolve the operation again.\n\n"
 		"If the action opens a budget, --reference is the budget's ID. Without it,\n"
 		"--happened opens no budget until you add it with op reference.\n",
 	.options = resolve_options,

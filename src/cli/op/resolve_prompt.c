@@ -66,7 +66,8 @@ static void begin_resolution(struct question *question, bool has_happened, bool 
 	begin(question);
 	json_put_boolean(&question->json, "happened", has_happened);
 	json_put_boolean(&question->json, "retry", may_retry);
-	if (op_is(question->write, "state", "unknown")) {
+	if (op_is(question->write, "state", "unknown") ||
+	    resolve_view_offers(question->write, STR("add"))) {
 		json_put_integer(&question->json, "epoch",
 				 op_member_number(question->write, "epoch"));
 	}
@@ -104,12 +105,23 @@ int resolve_prompt_search(struct admin_client *client, const char *id, struct st
 			      arena_printf(&client->mem, "{\"search\":%.*s}", STR_ARG(quoted)));
 }
 
+/* An empty search is never sent, but is refused with 403 if the credential may not search. */
+static bool may_search(struct question *question)
+{
+	struct admin_client *client = question->prompt->client;
+
+	client->quiet_status = 400;
+	resolve_prompt_search(client, question->id, STR(""));
+	client->quiet_status = 0;
+	return client->status == 400;
+}
+
 static void search(struct question *question, struct str text)
 {
 	struct resolve_prompt *prompt = question->prompt;
 	struct buf out;
 
-	if (!text.len) {
+	if (!text.len && may_search(question)) {
 		buf_init(&out, OUTPUT_MAX);
 		resolve_view_search_help(question->write, prompt->last_search, question->mem, &out);
 		print(&out);
@@ -120,18 +132,61 @@ static void search(struct question *question, struct str text)
 	if (!text.len || resolve_prompt_search(prompt->client, question->id, text) != EXIT_DONE)
 		return;
 	prompt->last_search = text;
-	question->hits = op_member(prompt->client->json, "hits");
+	if (!op_is_true(prompt->client->json, "failed"))
+		question->hits = op_member(prompt->client->json, "hits");
 	buf_init(&out, OUTPUT_MAX);
 	resolve_view_hits(prompt->client->json, question->mem, &out);
 	print(&out);
+}
+
+int resolve_check_response(struct admin_client *client, const char *id, struct str body,
+			   struct str difference, bool *out_has_warned)
+{
+	int r = admin_ask(client, "POST",
+			  arena_printf(&client->mem, "/api/operations/%s/resolve", id),
+			  arena_printf(&client->mem, "%.*s,\"dry_run\":true}", STR_ARG(body)));
+	struct str shape;
+
+	if (r != EXIT_DONE)
+		return r;
+	shape = json_member_str(client->json, "shape");
+	if (!difference.len)
+		difference = json_member_str(client->json, "difference");
+	if (difference.len)
+		command_message("warning: %.*s", STR_ARG(difference));
+	if (shape.len)
+		command_message("warning: %.*s", STR_ARG(shape));
+	*out_has_warned = difference.len || shape.len;
+	return EXIT_DONE;
+}
+
+static bool record_response(struct question *question, struct str difference, const char *why)
+{
+	struct arena *mem = question->mem;
+	bool has_warned;
+
+	if (resolve_check_response(question->prompt->client, question->id,
+				   arena_printf(mem, "%.*s,\"why\":\"dry run\"",
+						STR_ARG(buf_str(&question->body))),
+				   difference, &has_warned) != EXIT_DONE)
+		return false;
+	if (!has_warned)
+		return record(question, "resolve", why);
+	printf("The retry would get it as it is. To type another response, go back.\n");
+	if (!str_equal(read_line(question, "Type confirm to use it anyway (Enter goes back): "),
+		       STR("confirm")))
+		return false;
+	json_put_boolean(&question->json, "confirm", true);
+	return record(question, "resolve", why);
 }
 
 static bool pick(struct question *question, const struct json_value *hit)
 {
 	begin_resolution(question, true, false);
 	json_pair(&question->json, "response", json_member_str(hit, "response"));
-	return record(question, "resolve",
-		      json_member_str(hit, "result_of").len ? NULL : "picked from a search");
+	return record_response(question, json_member_str(hit, "difference"),
+			       json_member_str(hit, "result_of").len ? NULL
+								     : "picked from a search");
 }
 
 bool resolve_add_response(const char *path, struct json_writer *json)
@@ -153,19 +208,21 @@ bool resolve_add_response(const char *path, struct json_writer *json)
 static bool supply(struct question *question)
 {
 	bool is_tool = op_tool_name(question->write, question->mem).len;
+	bool is_completed = pending_takes_response(question->write);
 	struct str text;
 
 	begin_resolution(question, true, false);
-	if (!pending_needs_response(question->write))
+	if (!is_completed && !pending_needs_response(question->write))
 		return record(question, "resolve", NULL);
-	printf("Give the retry's response: the name of a file, or %s.\n"
-	       "To store none, type none. The retry then gets 410 instead of a result.\n",
+	printf("Give the retry's response: the name of a file, or %s.\n",
 	       is_tool ? "the text of the result" : "one line of JSON");
+	if (!is_completed)
+		puts("To store none, type none. The retry then gets 410 instead of a result.");
 	text = read_line(question, "Response (Enter goes back): ");
 	if (!text.len)
 		return false;
 	if (str_equal(text, STR("none")))
-		return record(question, "resolve", NULL);
+		return !is_completed && record(question, "resolve", NULL);
 	if (is_tool && access(text.at, F_OK) != 0)
 		text = arena_printf(question->mem,
 				    "{\"content\":[{\"type\":\"text\",\"text\":%.*s}]}",
@@ -174,7 +231,7 @@ static bool supply(struct question *question)
 		json_pair(&question->json, "response", text);
 	else if (!text.len || !resolve_add_response(text.at, &question->json))
 		return false;
-	return record(question, "resolve", "supplied its response");
+	return record_response(question, STR(""), "supplied its response");
 }
 
 /* True if that has decided the write. */
@@ -193,7 +250,7 @@ static bool take_answer(struct question *question, struct str answer)
 		search(question, is_search ? answer : STR(""));
 		return false;
 	}
-	if (str_equal(answer, STR("yes")))
+	if (str_equal(answer, STR("yes")) || pending_takes_response(question->write))
 		return supply(question);
 	if (str_equal(answer, STR("no")) || str_equal(answer, STR("unwanted"))) {
 		begin_resolution(question, false, str_equal(answer, STR("no")));
@@ -238,7 +295,8 @@ int resolve_prompt_ask(struct resolve_prompt *prompt, const char *id)
 	print(&out);
 	if (!resolve_view_offers(question.write, STR("")))
 		return EXIT_NOT_SO;
-	if (prompt->search && op_is(question.write, "state", "unknown"))
+	if (prompt->search &&
+	    (op_is(question.write, "state", "unknown") || pending_takes_response(question.write)))
 		search(&question, str_from(prompt->search));
 	if (prompt->is_dry_run)
 		return question.hits ? EXIT_DONE : EXIT_NOT_SO;

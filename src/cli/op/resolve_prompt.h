@@ -22,6 +22,13 @@ int resolve_prompt_ask(struct resolve_prompt *prompt, const char *id);
 /* Sends one search. Returns as admin_ask_kept(). */
 int resolve_prompt_search(struct admin_client *client, const char *id, struct str search);
 
+/*
+ * Prints the warnings about the response in `body`, a request to resolve whose object is still
+ * open. `difference` is one that is already known, or empty. Returns an exit status.
+ */
+int resolve_check_response(struct admin_client *client, const char *id, struct str body,
+			   struct str difference, bool *out_has_warned);
+
 /* Appends the member `response` with the file's text. False after a message. */
 bool resolve_add_response(const char *path, struct json_writer *json);
 

@@ -33,11 +33,22 @@ bool pending_may_be_repeated(const struct json_value *operation)
 	return op_is_true(op_member(operation, "next_action"), "may_be_repeated");
 }
 
-void pending_view_no_response(const struct json_value *operation, struct str options,
-			      struct buf *out)
+bool pending_takes_response(const struct json_value *operation)
 {
-	buf_append_str(out, STR("No response is stored, so a retry gets 410. To give it a result:\n"
-				"  counterfoil op resolve "));
+	const struct json_value *response = op_member(operation, "response");
+
+	return op_is(operation, "state", "completed") && !op_member(operation, "erased") &&
+	       (!op_is_true(response, "kept") || op_is_true(response, "supplied"));
+}
+
+void pending_view_response(const struct json_value *operation, struct str options, struct buf *out)
+{
+	buf_append_str(out, op_is_true(op_member(operation, "response"), "kept")
+				    ? STR("A retry gets the response that an operator supplied. To "
+					  "replace it:\n")
+				    : STR("No response is stored, so a retry gets 410. To give it "
+					  "a result:\n"));
+	buf_append_str(out, STR("  counterfoil op resolve "));
 	terminal_append(out, json_member_str(operation, "id"));
 	buf_printf(out, " --happened --response FILE --why REASON%.*s\n", STR_ARG(options));
 }

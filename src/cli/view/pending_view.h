@@ -28,8 +28,10 @@ void pending_view_hold(const struct json_value *operation, struct buf *out);
 /* Whether its retry gets 410 after op resolve --happened without a response. */
 bool pending_needs_response(const struct json_value *operation);
 
-/* That, for a completed operation, and the command that supplies one. */
-void pending_view_no_response(const struct json_value *operation, struct str options,
-			      struct buf *out);
+/* Whether it is completed, and lacks a response or has one that an operator supplied. */
+bool pending_takes_response(const struct json_value *operation);
+
+/* The command that adds or replaces its response. */
+void pending_view_response(const struct json_value *operation, struct str options, struct buf *out);
 
 #endif

@@ -3,6 +3,7 @@
 
 #include "base/terminal.h"
 #include "cli/view/op_view.h"
+#include "cli/view/pending_view.h"
 
 static void append_line(struct buf *out, struct str first, const char *separator, struct str second)
 {
@@ -75,7 +76,6 @@ void preview_view_held(const struct json_value *operation, struct str options, s
 	const struct json_value *requests = op_member(operation, "held_requests");
 	const struct json_value *allowed = op_member(operation, "repeat_allowed");
 	struct str held_at = last_hold_time(op_member(operation, "attempts"));
-	struct str id = op_member_text(operation, "id", mem);
 
 	for (size_t i = op_count(requests); i-- > 0;) {
 		buf_append_str(out, STR("\nHeld request of "));
@@ -85,15 +85,14 @@ void preview_view_held(const struct json_value *operation, struct str options, s
 	}
 	if (op_member(operation, "erased"))
 		buf_append_str(out, STR("\nAn operator has erased this write's stored values.\n"));
+	if (pending_takes_response(operation) &&
+	    (held_at.len || op_member(operation, "decided_by") ||
+	     op_is_true(op_member(operation, "response"), "supplied"))) {
+		buf_append_byte(out, '\n');
+		pending_view_response(operation, options, out);
+	}
 	if (!held_at.len || op_member(operation, "erased"))
 		return;
-	if (str_equal(op_member_text(operation, "state", mem), STR("completed")) &&
-	    !str_equal(op_member_text(op_member(operation, "response"), "kept", mem), STR("true")))
-		buf_printf(
-			out,
-			"\nThis write took effect, but has no stored response. For a retry, run "
-			"`counterfoil op resolve %.*s --happened --response FILE --why TEXT%.*s`\n",
-			STR_ARG(id), STR_ARG(options));
 	if (str_equal(op_member_text(allowed, "used", mem), STR("true")))
 		buf_printf(
 			out,

@@ -8,9 +8,16 @@
 #include "core/rules/response.h"
 #include "core/rules/tool_call.h"
 
-enum { WORD_WIDTH = 10, HIT_COLUMNS = 1000, REFUSED_SHOWN = 2, LINE_MAX_BYTES = 256 * 1024 };
+enum {
+	WORD_WIDTH = 10,
+	HIT_COLUMNS = 1000,
+	REFUSED_SHOWN = 2,
+	DIFFERING_SHOWN = 5,
+	LINE_MAX_BYTES = 256 * 1024
+};
 
-static const char *const words[] = {"search", "yes", "no", "unwanted", "send", "cancel", "dismiss"};
+static const char *const words[] = {"search", "yes",	 "no",	"unwanted", "send",
+				    "cancel", "dismiss", "add", "replace"};
 
 static bool has_remedy(const struct json_value *write, struct str name)
 {
@@ -40,6 +47,14 @@ static const char *effect_of(const struct json_value *write, struct str word)
 	bool is_unknown = op_is(write, "state", "unknown");
 	bool can_resolve = is_unknown || has_remedy(write, STR("resolve"));
 
+	if (pending_takes_response(write) && op_is_true(op_member(write, "response"), "kept"))
+		return str_equal(word, STR("replace")) ? "Later retries get the response that you "
+							 "give, instead of the supplied one."
+						       : NULL;
+	if (pending_takes_response(write))
+		return str_equal(word, STR("add"))
+			       ? "Its retry gets the response that you give, instead of 410."
+			       : NULL;
 	if (str_equal(word, STR("search")) && is_unknown &&
 	    !op_is(write, "method", TOOL_CALL_METHOD))
 		return "Look for it at the upstream. That changes nothing.";
@@ -99,26 +114,22 @@ void resolve_view_write(const struct json_value *write, struct str options, stru
 		buf_append_str(out, STR("There is nothing to decide.\n"));
 }
 
+/* Those that get a number. The gateway lists the closest hits first, and refused ones last. */
 static size_t count_usable(const struct json_value *hits)
 {
-	size_t count = 0;
+	size_t count = 0, differing = 0;
 
-	for (size_t i = 0; i < op_count(hits); i++)
-		count += json_member_str(hits->array.items[i], "response").len > 0;
+	while (count < op_count(hits) && differing < DIFFERING_SHOWN &&
+	       json_member_str(hits->array.items[count], "response").len)
+		differing += json_member_str(hits->array.items[count++], "difference").len > 0;
 	return count;
 }
 
 const struct json_value *resolve_view_hit(const struct json_value *hits, struct str number)
 {
-	uint64_t left;
+	uint64_t at;
 
-	if (!str_to_u64(number, op_count(hits), &left) || !left)
-		return NULL;
-	for (size_t i = 0; i < op_count(hits); i++) {
-		if (json_member_str(hits->array.items[i], "response").len && !--left)
-			return hits->array.items[i];
-	}
-	return NULL;
+	return str_to_u64(number, count_usable(hits), &at) && at ? hits->array.items[at - 1] : NULL;
 }
 
 static void append_answer(struct str word, const char *effect, size_t columns, struct arena *mem,
@@ -139,8 +150,8 @@ void resolve_view_answers(const struct json_value *write, const struct json_valu
 					  "twice.\n")
 				    : STR("\nWhat should happen to this write?\n"));
 	append_answer(usable > 1 ? arena_printf(mem, "1 to %zu", usable) : STR("1"),
-		      usable ? "It made that hit. Its retry gets the hit as its response." : NULL,
-		      columns, mem, out);
+		      usable ? "It made that hit. Its retry gets the hit as it is." : NULL, columns,
+		      mem, out);
 	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
 		append_answer(str_from(words[i]), effect_of(write, str_from(words[i])), columns,
 			      mem, out);
@@ -202,32 +213,45 @@ static void append_sentence(struct buf *out, const char *before, struct str text
 void resolve_view_hits(const struct json_value *result, struct arena *mem, struct buf *out)
 {
 	const struct json_value *hits = op_member(result, "hits");
-	size_t count = op_count(hits), usable = count_usable(hits), number = 0;
+	size_t count = op_count(hits), usable = count_usable(hits), refused = 0;
 	long long omitted = op_member_number(result, "omitted");
 
 	append_sentence(out, "\nGET ", json_member_str(result, "target"), "");
+	if (op_is_true(result, "failed")) {
+		buf_append_str(out,
+			       STR("The search failed, so it shows nothing about the write.\n"));
+		append_sentence(out, "", json_member_str(result, "note"), "");
+		return;
+	}
 	for (size_t i = 0; i < count; i++) {
 		const struct json_value *hit = hits->array.items[i];
 
-		if (json_member_str(hit, "response").len) {
-			append_hit(hit, arena_printf(mem, "%zu", ++number), out);
+		if (i < usable) {
+			append_hit(hit, arena_printf(mem, "%zu", i + 1), out);
+			append_sentence(out, "     ", json_member_str(hit, "difference"), "");
 			append_sentence(out, "     This is already the result of ",
 					json_member_str(hit, "result_of"), ".");
-		} else if (!usable && i < REFUSED_SHOWN) {
+		} else if (json_member_str(hit, "response").len) {
+			omitted++;
+		} else if (refused++ < REFUSED_SHOWN && !usable) {
 			append_hit(hit, STR("-"), out);
 			append_sentence(out, "     ", json_member_str(hit, "refusal"), "");
 		}
 	}
-	if (count > usable)
-		buf_printf(out, "%zu of %zu hits cannot be this write's result.\n", count - usable,
-			   count);
+	if (refused)
+		buf_printf(out, "%zu of %zu hits cannot be this write's result.\n", refused, count);
 	if (omitted)
-		buf_printf(out, "%lld more were not examined, so narrow the search.\n", omitted);
+		buf_printf(out, "%lld more are not shown, so narrow the search.\n", omitted);
 	append_sentence(out, "", json_member_str(result, "note"), "");
-	if (!usable)
+	if (!count && !omitted)
 		buf_append_str(out,
 			       STR("Nothing was found. That proves nothing if the search is "
 				   "wrong, or if the upstream is still working on the write.\n"));
+	else if (count && (!usable || json_member_str(hits->array.items[0], "difference").len))
+		buf_append_str(
+			out,
+			STR("No hit matches exactly. That proves nothing: an upstream may reformat "
+			    "values, and the search may be wrong or too early.\n"));
 }
 
 void resolve_view_result(const struct json_value *write, struct str options, struct buf *out)
@@ -243,6 +267,6 @@ void resolve_view_result(const struct json_value *write, struct str options, str
 	} else if (op_is_true(op_member(write, "response"), "kept")) {
 		buf_append_str(out, STR("Recorded. Its retry gets the stored response.\n"));
 	} else {
-		pending_view_no_response(write, options, out);
+		pending_view_response(write, options, out);
 	}
 }

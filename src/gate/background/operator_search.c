@@ -254,6 +254,7 @@ const char *operator_search_read(struct operator_search *search, const struct as
 	const struct json_value *value;
 	struct str note;
 
+	search->hits.has_failed = ask->status != 404;
 	if (!ask->found_body.at)
 		return ask->why;
 	if (ask->status / 100 != 2)
@@ -273,6 +274,7 @@ const char *operator_search_read(struct operator_search *search, const struct as
 	} else if (value) {
 		add_listed(search, ask, value, 0);
 	}
+	search->hits.has_failed = false;
 	if (!ask->unknown_parameter.len)
 		return NULL;
 	note = arena_printf(ask->mem,

@@ -10,7 +10,8 @@ enum { SEARCH_HITS_MAX = 100 };
 struct search_hits {
 	struct str responses[SEARCH_HITS_MAX]; /* as an operator supplies them */
 	size_t count;
-	size_t omitted; /* hits beyond those */
+	size_t omitted;	 /* hits beyond those */
+	bool has_failed; /* no readable response, or an error other than 404 */
 };
 
 struct operator_search {

@@ -1,4 +1,5 @@
 """An operator's search of an unknown write's upstream, and replacing the response that it supplied."""
+import gzip
 import json
 import urllib.parse
 
@@ -55,8 +56,8 @@ def test_search_asks_once_with_the_credential_and_a_hit_is_replayed(gate, upstre
     [seen] = upstream.seen(since=mark)
     assert urllib.parse.parse_qsl(seen.target.split('?')[1]) == [('ref', ref), ('q', 'qty: "2"')]
     assert (seen.method, seen.get('Authorization'), seen.get('Idempotency-Key')) == ('GET', account, None)
-    other, hit = result['hits']
-    assert '/ref' in other['refusal'] and other['response'] is None
+    hit, other = result['hits']
+    assert '/ref' in other['difference'] and hit['difference'] is None
     assert (hit['refusal'], hit['reference'], hit['result_of']) == (None, '7', None)
     assert 'hunter2' not in hit['preview']['body']
     assert op_json(gate, 'show', operation)['state'] == 'unknown'
@@ -80,13 +81,62 @@ def test_hits_of_each_shape(gate, upstream, path, token, document, references):
     assert op_json(gate, 'show', operation)['state'] == 'unknown'
 
 
+def test_reformatted_hit_comes_first_and_needs_a_confirmation(gate: Gate, upstream: Upstream, token: str) -> None:
+    path, sent = '/teams/desk/tickets', {'title': 'Call back', 'phone': '030 1234567', 'at': 'noon', 'room': 'B 12'}
+    operation = lose(gate, upstream, path, token, json=sent)
+    own = {**sent, 'id': 3, 'phone': '+49301234567', 'at': '12:00'}
+    upstream.plan('/find', found([{**sent, 'id': 1, 'title': 'Another'}, {'id': 2, 'room': 'C 1'}, own]))
+    hit, unrelated, other = search(gate, operation, '/find').json()['hits']
+    assert '`/phone`' in hit['difference'] and '`/at`' in hit['difference'] and 'room' not in hit['difference']
+    assert unrelated['reference'] == '2' and other['response'] is None
+    for wrong in {**own, 'title': 'Another'}, {'data': {**own, 'title': 'Another'}}:
+        assert 'another business key' in supply(gate, operation, json.dumps(wrong), confirm=True).json()['detail']
+    assert supply(gate, operation, hit['response']).status == 400
+    assert supply(gate, operation, hit['response'], confirm=True).status == 200
+    assert (gate.post(path, token, json=sent).json(), upstream.effects(path)) == (own, 1)
+    eventually(lambda: [each for each in gate.operator(f'/api/audit?operation={operation}').json()['entries']
+                        if 'Confirmed despite a warning' in json.dumps(each) and '/phone' in json.dumps(each)])
+
+
+@pytest.mark.parametrize('document', [{'count': 0, 'orders': None}, {'data': [], 'included': [{'id': 77}]},
+                                      [{'id': 1, 'paid': True}]])
+def test_hit_without_evidence_is_marked(gate: Gate, upstream: Upstream, path: str, token: str,
+                                        document: object) -> None:
+    operation = lose(gate, upstream, path, token, json={'ref': 'A-1', 'paid': True})
+    upstream.plan('/find', found(document))
+    [hit] = search(gate, operation, '/find').json()['hits']
+    assert 'no value that identifies' in hit['difference']
+
+
+def test_shape_is_compared_with_the_accounts_real_response(gate: Gate, upstream: Upstream, path: str, token: str,
+                                                           account: str) -> None:
+    def warning(response: str) -> str | None:
+        return supply(gate, operation, response, dry_run=True).json()['shape']
+
+    upstream.plan(path, answer(201, [('Content-Type', 'application/json'), ('Content-Encoding', 'gzip')],
+                               gzip.compress(b'{"data": {"id": "private"}}')), found({'foreign': 1}))
+    assert gate.post(path, token + 'a', account=account, json={}).status == 201
+    assert gate.post(path, token + 'b', account=account + 'x', json={}).status == 200
+    typed, operation = (lose(gate, upstream, path, token + n, account=account, json={}) for n in 'cd')
+    assert supply(gate, typed, '{"typed": 1}').status == 200
+    assert 'lacks `data`,' in warning('{"id": 2}') and 'private' not in warning('{"id": 2}')
+    assert 'is a list' in warning('[{"data": 2}]') and warning('{"data": 2}') is None
+    assert op_json(gate, 'show', operation)['state'] == 'unknown'
+
+
+def test_retry_without_a_response_names_the_command(gate: Gate, upstream: Upstream, path: str, token: str) -> None:
+    operation = lose(gate, upstream, path, token, json={})
+    op_json(gate, 'resolve', operation, '--happened', '--why', 'seen')
+    assert f'op resolve {operation} --happened --response FILE' in gate.post(path, token, json={}).json()['detail']
+
+
 def test_errors_and_redirects_are_no_hits(gate, upstream, path, token):
     operation, mark = lose(gate, upstream, f'{path}?tenant=t1', token, json={'ref': 'A-1'}), upstream.mark()
     upstream.plan('/find', found({'id': 1}, 404), answer(302, [('Location', '/elsewhere')]),
                   answer(200, [('Content-Type', 'text/html')], b'<html>Sign in</html>'), found([]), found([]))
     for note in '404', '302', 'web page', '?tenant':
         result = search(gate, operation, 'GET /find').json()
-        assert result['hits'] == [] and note in result['note']
+        assert result['hits'] == [] and note in result['note'] and result['failed'] == (note in ('302', 'web page'))
     assert search(gate, operation, 'GET /find?tenant={tenant}').json()['note'] is None
     assert [seen.target for seen in upstream.seen(since=mark)] == ['/find'] * 4 + ['/find?tenant=t1']
 

@@ -1,11 +1,13 @@
 """The questions of `op resolve`: each answer does what its line said, and nothing else decides."""
 import json
+import pathlib
 
 import pytest
 
 from .test_operator_commands import Desk, desk  # noqa: F401
 
 ANSWER, REASON, RESPONSE = 'Answer (Enter', 'Your reason', 'Response (Enter'
+CONFIRM = 'Type confirm'
 MADE, UNMADE = {'status': 502, 'works': True}, 502
 
 
@@ -42,6 +44,56 @@ def test_each_answer_gives_the_retry_what_it_said(shop: Desk, tmp_path) -> None:
     assert [shop.send(item).status for item in (*items, 'unwanted')] == [200, 201, 410, 201, 403]
     assert [each['item'] for each in shop.made] == items
     assert 'no write needs an operator' in shop.screen('op', 'resolve').text
+
+
+def lists(shop: Desk, status: int, document: object) -> None:
+    shop.upstream.always('/list', shop.behaviour(lambda exchange: exchange.answer(
+        status, [('Content-Type', 'application/json')], json.dumps(document).encode())))
+
+
+def test_doubtful_hit_needs_a_confirmation(shop: Desk) -> None:
+    write = shop.make('pay', 'INV-1', MADE)
+    lists(shop, 200, {'count': 0, 'orders': None})
+    screen = shop.screen('op', 'resolve', '--search', '/list', answers=[(ANSWER, '1'), (CONFIRM, 'y'), (ANSWER, '')])
+    assert 'may be no result' in screen.text and 'Nothing was found' not in screen.text
+    assert shop.show(write)['state'] == 'unknown'
+    lists(shop, 200, [{'item': 'INV-0'}, {'id': 5}])
+    shop.screen('op', 'resolve', '--search', '/list', answers=[(ANSWER, '1'), (CONFIRM, 'confirm')])
+    assert shop.send('INV-1').json() == {'id': 5} and len(shop.made) == 1
+    assert 'Confirmed despite a warning' in shop.show(write)['reason']
+
+
+@pytest.mark.parametrize('status', [302, 401, 500])
+def test_failed_search_says_so(shop: Desk, status: int) -> None:
+    write = shop.make('pay', 'INV-1', MADE)
+    lists(shop, status, [])
+    ran = shop.pipe('op', 'resolve', write.operation, '--search', '/list', '--dry-run')
+    assert ran.returncode == 1 and 'The search failed' in ran.stdout and 'Nothing was found' not in ran.stdout
+
+
+def test_response_is_added_and_replaced(shop: Desk, tmp_path: pathlib.Path) -> None:
+    write, file = shop.make('pay', 'INV-1', MADE), tmp_path / 'list'
+    shop.pipe('op', 'resolve', write.operation, '--happened', '--why', 'x')
+    shop.screen('op', 'resolve', write.operation, answers=[(ANSWER, 'add'), (RESPONSE, '{"id": 1}')])
+    assert f'To replace it: counterfoil op resolve {write.operation}' in shop.screen('op', 'show', write.operation).text
+    file.write_text('[{"id": 2}]')
+    line = ['op', 'resolve', write.operation, '--happened', '--response', str(file), '--why', 'x']
+    assert 'is a list' in shop.screen(*line, answers=[('Use it anyway', '')]).text
+    assert shop.send('INV-1').json() == {'id': 1}
+    assert 'is a list' in shop.pipe(*line).stderr
+    shop.screen('op', 'resolve', write.operation, answers=[(ANSWER, 'replace'), (RESPONSE, '{"id": 2}')])
+    assert shop.send('INV-1').json() == {'id': 2} and len(shop.made) == 1
+
+
+def test_api_key_hears_what_it_cannot_use(shop: Desk, tmp_path: pathlib.Path) -> None:
+    shop.make('pay', 'INV-1', MADE)
+    file = tmp_path / 'key'
+    file.touch(0o600)
+    file.write_text(shop.gate.key(None, 'ana', 'operator', all_accounts=True)['key'])
+    screen = shop.screen('op', 'resolve', '--key-file', str(file), answers=[(ANSWER, 'search'), (ANSWER, '')])
+    assert 'admin token' in screen.text and 'Type a GET' not in screen.text
+    assert 'counterfoil console' in shop.screen('status').text
+    assert 'counterfoil console' not in shop.screen('status', '--key-file', str(file)).text
 
 
 def test_no_says_when_the_gateway_sends_at_once(shop: Desk) -> None:

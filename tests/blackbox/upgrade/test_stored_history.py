@@ -102,7 +102,7 @@ def test_held_request_of_another_account_is_hidden(tmp_path: pathlib.Path) -> No
 
 
 @pytest.mark.parametrize('name, text', [
-    ('run-held-large', 'This write took effect, but has no stored response'),
+    ('run-held-large', 'No response is stored, so a retry gets 410'),
     ('run-lost-repeated', 'for a duplicate: an operator allowed a repeat'),
     ('run-unknown-file', 'Identical requests are held until')])
 def test_op_show_gives_the_next_step(tmp_path: pathlib.Path, name: str, text: str) -> None:

@@ -436,7 +436,9 @@ static void add_remedy(const struct request *request, struct request_result *res
 	struct str advice = advise_on_error(request, problem->problem);
 	char id[OPERATION_ID_TEXT + 1];
 
-	if (!remedy[0] || (problem->problem == PROBLEM_RESPONSE_NOT_RETAINED && !request->declared))
+	if (!remedy[0] ||
+	    (problem->problem == PROBLEM_RESPONSE_NOT_RETAINED && !request->declared &&
+	     request->command.operation.decider != DECIDER_OPERATOR))
 		return;
 	if (!cause.len && problem->problem == PROBLEM_RESPONSE_NOT_RETAINED)
 		cause = STR("Its response is not stored");
