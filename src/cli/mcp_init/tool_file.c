@@ -142,7 +142,8 @@ static void add_server(struct draft *draft, const struct found_server *server)
 	}
 	if (server->offer.is_chosen)
 		add_result(draft, GROUP_PROTECTED, server->name,
-			   "its own requests are protected by the profile", " (by its profile)");
+			   "its writes that take the profile's marker are protected",
+			   " (its writes with a marker)");
 	if (others && !isatty(STDOUT_FILENO))
 		host_print("  %s: %u tool%s that may write %s only recorded", server->name.at,
 			   others, others == 1 ? "" : "s", others == 1 ? "is" : "are");

@@ -43,9 +43,7 @@ struct request_input {
 	int64_t intake;			 /* see store_command */
 
 	/* During a tool call of its sender; see declared/enclosing_call.h. */
-	struct list *calls; /* otherwise NULL */
-	struct str calls_run;
-	unsigned call_count;
+	struct call_owners *calls; /* otherwise NULL */
 
 	/* What a tool call's stored version 1 keys were made of; see flow/stored_v1/lookups.c. */
 	struct {

@@ -43,7 +43,8 @@ void intercepted_begin(struct request *request)
 	}
 	own->interception = interception;
 	request->input.intercepted = own;
-	enclosing_call_find(request, interception->calls, interception->run);
+	if (enclosing_call_find(request, interception->calls, interception->run) != 0)
+		request_problem(request, PROBLEM_OVERLOADED, MEMORY_EXHAUSTED);
 	coverage_use_action(interception->coverage, request->policy.action);
 	atomic_fetch_add(&interception->counters->writes, 1);
 }

@@ -33,7 +33,22 @@ static void enclose(struct mcp_session *session, struct mcp_rpc *rpc)
 					.sent_us = now_us,
 					.ends_us = (rpc->call ? rpc->call->began_us : now_us) +
 						   1000 * mcp_settings(session)->mcp.wait_ms};
-	list_append(&session->hub->attach->calls, &rpc->enclosing.link);
+	buf_init(&rpc->enclosing.arguments, MCP_MESSAGE_MAX);
+	enclosing_call_open(&session->hub->attach->calls, &rpc->enclosing);
+}
+
+/* Without them, the call is one that may have made any write. */
+static void note_arguments(struct mcp_rpc *rpc, struct str line)
+{
+	struct buf *out = &rpc->enclosing.arguments;
+	const struct json_value *arguments;
+	struct editor scratch;
+
+	editor_init(&scratch);
+	arguments = span_parse(&scratch, SPAN_AT(line, "params", "arguments"));
+	if (!arguments || json_canonical(arguments, &scratch.mem, out) != 0)
+		buf_clear(out);
+	editor_fini(&scratch);
 }
 
 void mcp_rpc_begin(struct mcp_session *session, struct mcp_rpc *rpc, int64_t timeout_ms)
@@ -106,6 +121,8 @@ void mcp_rpc_write(struct mcp_rpc *rpc, struct str line)
 	const struct gate_tap *tap = session->hub->worker->gate->tap;
 	struct editor editor;
 
+	if (rpc->enclosing.run.len && !rpc->enclosing.arguments.len)
+		note_arguments(rpc, line);
 	editor_init(&editor);
 	if (rpc->id_key.at == rpc->id)
 		line = span_put(&editor, line, SPAN_PATH("id"), rpc->id_key);
@@ -129,8 +146,10 @@ void mcp_rpc_drop(struct mcp_rpc *rpc)
 		mcp_remote_drop(rpc->fetch);
 	mcp_channel_withdraw(&rpc->session->server, &rpc->ticket);
 	list_remove(&rpc->link);
-	if (rpc->enclosing.run.len)
+	if (rpc->enclosing.run.len) {
 		list_remove(&rpc->enclosing.link);
+		buf_fini(&rpc->enclosing.arguments);
+	}
 	loop_timer_cancel(&rpc->timeout);
 	loop_timer_cancel(&rpc->question);
 	buf_fini(&rpc->held);

@@ -81,7 +81,7 @@ bool mcp_call_respond(struct mcp_call *call, const char *kind, struct str value)
 
 	if (call->is_closed)
 		return false;
-	call->is_closed = true;
+	call->is_closed = call->rpc.enclosing.is_answered = true;
 	call->may_be_cancelled = false;
 	if (!call->rpc.session) /* the server has responded */
 		value = mcp_server_writes_present(call, is_error, value);
@@ -98,6 +98,7 @@ void mcp_call_free(struct mcp_call *call)
 {
 	struct mcp_session *session = call->session;
 
+	mcp_server_writes_end(call);
 	mcp_rpc_drop(&call->rpc);
 	if (call->recording) {
 		const struct recorded_result left = mcp_record_result(
@@ -479,6 +480,8 @@ static void close_session(struct mcp_session *session)
 	mcp_rpc_drop(&session->handshake);
 	if (!mcp_server_close(session) || !is_client_closed || session->call_count)
 		return;
+	if (session->hello.own_run[0])
+		enclosing_call_forget(&session->hub->attach->calls, session->hello.own_run, 0);
 	mcp_run_end(session);
 	loop_task_cancel(&session->review);
 	list_remove(&session->sweeper.link);

@@ -16,6 +16,7 @@
 #define DISCARDED                                                                                  \
 	" This call differs in %.*s, and those values were discarded. If they matter, tell the "   \
 	"user."
+#define SECOND_WRITE " Call again only if a second write is wanted. That call may be refused once."
 
 enum { TEXT_MAX = MCP_MESSAGE_MAX };
 
@@ -91,8 +92,7 @@ static void write_consequences(struct buf *out, const struct request *request)
 			   " An identical call cannot be sent yet. If a second write is wanted, "
 			   "tell the user.");
 	else
-		buf_printf(out, " Call again only if a second write is wanted. That call may be "
-				"refused once.");
+		buf_printf(out, SECOND_WRITE);
 }
 
 /* A host may have shown the earlier caller either field, so both are quoted. */
@@ -194,12 +194,26 @@ struct str mcp_notice_mark_server_replay(struct mcp_call *call, struct str resul
 	if (!mcp_notice_is_for_model(call) && !notes->is_by_profile)
 		return result;
 	buf_init(&text, TEXT_MAX);
-	buf_printf(&text,
-		   "A write of this call%s was not sent. Counterfoil returns the result of an "
-		   "earlier call, from ",
-		   notes->is_shared ? " or a parallel one" : "");
-	write_age(&text, MAX(env_wall_ms(call->session->loop->env) - notes->replayed_ms, 0));
-	buf_printf(&text, ". That write was made once.");
+	if (operation_id_equal(&notes->sent, &notes->replay.operation)) {
+		buf_printf(&text,
+			   "The write %s was made once, although this call or a parallel one "
+			   "repeated it.",
+			   notes->replay.write);
+	} else {
+		if (notes->replay.tie == TIE_ONLY)
+			buf_printf(&text, "A write of this call");
+		else
+			buf_printf(&text, "%s, a write of this call or a parallel one,",
+				   notes->replay.write);
+		buf_printf(
+			&text,
+			" was not sent. Counterfoil returns the result of an earlier call, from ");
+		write_age(&text,
+			  MAX(env_wall_ms(call->session->loop->env) - notes->replayed_ms, 0));
+		buf_printf(&text, ". That write was made once.");
+	}
+	if (notes->may_repeat && notes->replay.tie != TIE_SHARED)
+		buf_printf(&text, SECOND_WRITE);
 	note = editor_take(&call->editor, &text);
 	return mcp_notice_is_for_model(call) ? mcp_notice_prepend(call, result, note)
 					     : mcp_notice_append(call, result, note);

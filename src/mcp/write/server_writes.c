@@ -2,7 +2,7 @@
  * Presents the notes of gate/flow/declared/enclosing_call.h.
  *
  * A server may report an HTTP error in full, as a bare status, or as a success. So the refusal
- * replaces the error of a call that ran alone, and is added to any other result.
+ * replaces an error that is known to be about that write, and is added to any other result.
  */
 #include "mcp/session/server_writes.h"
 
@@ -10,24 +10,51 @@
 #include "mcp/write/notice.h"
 #include "mcp/write/quote.h"
 
+#define HELD "It stays held until the parallel calls have ended."
+
+/* A protected tool's result is stored for the retry, so only a relayed call can be lost. */
+void mcp_server_writes_end(struct mcp_call *call)
+{
+	struct mcp_session *session = call->session;
+	struct enclosing_call *notes = &call->rpc.enclosing;
+	int64_t wait_us = call->rpc.session ? 1000 * mcp_settings(session)->mcp.wait_ms : 0;
+
+	if (notes->run.len && !notes->is_answered && !call->rpc.is_write)
+		enclosing_call_lose(&session->hub->attach->calls, notes,
+				    env_monotonic_us(session->loop->env) + wait_us);
+}
+
+static bool names_write(const struct enclosing_call *notes, struct str response)
+{
+	char id[OPERATION_ID_TEXT + 1];
+
+	operation_id_write(&notes->open.operation, id);
+	return str_contains(response, str_from(id));
+}
+
+static bool owns_refusal(const struct enclosing_call *notes, struct str error)
+{
+	return notes->problem && (notes->open.tie != TIE_SHARED || names_write(notes, error));
+}
+
 bool mcp_server_writes_tell(const struct mcp_call *call)
 {
 	const struct enclosing_call *notes = &call->rpc.enclosing;
 
-	return notes->problem && notes->problem != PROBLEM_OPERATION_RUNNING && !notes->is_shared;
+	return notes->problem != PROBLEM_OPERATION_RUNNING && owns_refusal(notes, call->response);
 }
 
 /* The server's error is left out if it only repeats the gateway's. */
 static struct str with_quote(struct mcp_call *call, struct str error)
 {
 	const struct enclosing_call *notes = &call->rpc.enclosing;
-	char id[OPERATION_ID_TEXT + 1];
 	struct buf text;
 
-	operation_id_write(&notes->operation, id);
 	buf_init(&text, MCP_MESSAGE_MAX);
 	buf_append_str(&text, str_from(notes->refusal));
-	if (notes->problem != PROBLEM_POSSIBLE_REPEAT && !str_contains(error, str_from(id)))
+	if (notes->problem == PROBLEM_POSSIBLE_REPEAT && notes->open.tie == TIE_SHARED)
+		buf_printf(&text, "\n" HELD);
+	if (notes->problem != PROBLEM_POSSIBLE_REPEAT && !names_write(notes, error))
 		buf_printf(&text, "\nThe server returned: %.*s",
 			   STR_ARG(mcp_quote(&call->editor, error)));
 	return editor_take(&call->editor, &text);
@@ -46,22 +73,34 @@ static struct str replace_error(struct mcp_call *call, struct str result)
 	return mcp_result_add_text(editor, result, text);
 }
 
-static struct str as_note(struct mcp_call *call, struct str before)
+/* A call that has succeeded must not be repeated for what may be another call's write. */
+static struct str as_note(struct mcp_call *call, struct str before, bool has_failed)
 {
 	const struct enclosing_call *notes = &call->rpc.enclosing;
+	bool is_repeat = notes->problem == PROBLEM_POSSIBLE_REPEAT;
 	struct buf text;
 
 	buf_init(&text, MCP_MESSAGE_MAX);
-	buf_printf(&text, "%.*s%s%s%s", STR_ARG(before), before.len ? "\n" : "",
-		   notes->is_shared ? "About a write of this call or a parallel one: " : "",
-		   notes->refusal);
+	buf_printf(&text, "%.*s%s", STR_ARG(before), before.len ? "\n" : "");
+	if (notes->open.tie == TIE_ONLY)
+		buf_printf(&text, "%s", notes->refusal);
+	else if (has_failed)
+		buf_printf(&text, "About %s, a write of this call or a parallel one: %s%s",
+			   notes->open.write, notes->refusal, is_repeat ? "\n" HELD : "");
+	else
+		buf_printf(
+			&text,
+			"Counterfoil does not know yet whether %s was made, a write of this call "
+			"or a parallel one. If it is this call's, check that now.",
+			notes->open.write);
 	return editor_take(&call->editor, &text);
 }
 
 struct str mcp_server_writes_present(struct mcp_call *call, bool is_rpc_error, struct str value)
 {
 	const struct enclosing_call *notes = &call->rpc.enclosing;
-	bool replaces = !notes->is_shared && notes->problem;
+	bool replaces = owns_refusal(notes, value);
+	bool has_failed = is_rpc_error || str_equal(SPAN_AT(value, "isError"), STR("true"));
 	struct editor *editor = &call->editor;
 	struct str message;
 
@@ -71,12 +110,13 @@ struct str mcp_server_writes_present(struct mcp_call *call, bool is_rpc_error, s
 		return value;
 	if (is_rpc_error) {
 		message = replaces ? with_quote(call, value)
-				   : as_note(call, span_text(editor, SPAN_AT(value, "message")));
+				   : as_note(call, span_text(editor, SPAN_AT(value, "message")),
+					     true);
 		return span_put(editor, value, SPAN_PATH("message"), span_quote(editor, message));
 	}
-	if (replaces && str_equal(SPAN_AT(value, "isError"), STR("true")))
+	if (replaces && has_failed)
 		value = replace_error(call, value);
 	else if (notes->problem)
-		value = mcp_notice_prepend(call, value, as_note(call, STR("")));
+		value = mcp_notice_prepend(call, value, as_note(call, STR(""), has_failed));
 	return notes->replayed_ms ? mcp_notice_mark_server_replay(call, value) : value;
 }

@@ -3,6 +3,7 @@
 A step has a `url`, and optionally:
   method, headers, size   of the request
   json                    its body
+  suffix                  the server adds it to each string of that body
   fresh                   'body', 'key' or 'path': that part is new in each call
   client                  'kept' and 'node' keep their connection, 'tunnel' does so through the proxy; or 'curl'
   until                   a file; when it appears, the server gives up on the request
@@ -10,8 +11,8 @@ A step has a `url`, and optionally:
   unless                  a step; if that gets 200, this one is skipped
   optional                its failure is ignored
   detach                  the call goes on without its result
-`report` says how a failure is reported: 'isError', 'plain', 'rpc', 'exit' or 'hidden'. 'always' fails in any case.
-Status 418 is reported as an invalid JSON-RPC request.
+`report` says how a failure is reported: 'isError', 'body', 'plain', 'rpc', 'exit' or 'hidden'.
+'always' fails in any case. Status 418 is reported as an invalid JSON-RPC request.
 """
 import base64
 import http.client
@@ -54,7 +55,10 @@ def send(step):
     headers = {'Content-Type': 'application/json', 'Authorization': 'token t', **step.get('headers', {})}
     if 'key' in fresh:
         headers['Idempotency-Key'] = fresh['key']
-    body = json.dumps(step.get('json') or {'title': fresh.get('body', 'x' * step.get('size', 1))})
+    value = step.get('json')
+    if 'suffix' in step:
+        value = {name: each + step['suffix'] for name, each in value.items()}
+    body = json.dumps(value or {'title': fresh.get('body', 'x' * step.get('size', 1))})
     path = parts.path + fresh.get('path', '')
     connection.request(step.get('method', 'POST'), path, None if step.get('method') == 'GET' else body, headers)
     while 'until' in step and not select.select([connection.sock], [], [], 0.01)[0]:
@@ -100,7 +104,8 @@ def work(steps, report='isError', **_):
     if report == 'rpc':
         return {'error': {'code': -32603, 'message': f'HTTP {status}'}}
     flag = {} if report == 'plain' else {'isError': True}
-    return {'result': {'content': [{'type': 'text', 'text': f'Error: HTTP {status}'}], **flag}}
+    error = bodies[-1] if report == 'body' else f'Error: HTTP {status}'
+    return {'result': {'content': [{'type': 'text', 'text': error}], **flag}}
 
 
 def answer(request):

@@ -109,16 +109,126 @@ def test_retries_of_the_server_do_not_use_up_the_refusal(shell: Shell, upstream:
     assert 'Counterfoil: possible-repeat' in json.dumps(response) and forge.posts == 1
 
 
-def test_parallel_call_keeps_its_result(shell: Shell, upstream: Upstream) -> None:
+def begin_slow_read(client: Client, upstream: Upstream, forge: Forge, status: int = 200) -> tuple[Any, Hold]:
+    upstream.plan(f'{forge.path}/other', held(hold := Hold(), answer(status, body=b'read')))
+    call = client.begin('update_issue', steps=[{'url': f'{forge.url}/other', 'method': 'GET'}])
+    hold.wait_entered()
+    return call, hold
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('actions', [{}, TOOL], ids=['recorded tool', 'protected tool'])
+def test_parallel_call_neither_holds_a_write_nor_gets_its_note(shell: Shell, upstream: Upstream, actions: Any) -> None:
+    forge = Forge(upstream, COMMENTS)
+    client = connect(shell, forge, actions=actions)
+    other, hold = begin_slow_read(client, upstream, forge)
+    forge.faults.append(answer(502))
+    assert is_refusal(post(client, forge), 'outcome-unknown') and is_refusal(post(client, forge), 'possible-repeat')
+    assert forge.posts == 1 and not post(client, forge).get('isError') and forge.posts == 2
+    hold.release()
+    assert client.result(other)['content'] == [{'type': 'text', 'text': 'read'}]
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('status', [200, 400])
+def test_write_that_matches_no_call_is_held_for_all_of_them(shell: Shell, upstream: Upstream, status: int) -> None:
+    forge = Forge(upstream, COMMENTS)
+    steps = [{'url': forge.url, 'json': APPROVE, 'suffix': ' now'}]
+    client = connect(shell, forge)
+    other, hold = begin_slow_read(client, upstream, forge, status)
+    forge.faults.append(answer(502))
+    notes = [client.call('create_issue', steps=steps)['content'][0]['text'] for _ in range(3)]
+    assert all(f'About POST {forge.path}, a write of this call or a parallel one' in note for note in notes)
+    assert 'held until the parallel calls have ended' in notes[2] and forge.posts == 1
+    hold.release()
+    note, own = (item['text'] for item in client.result(other)['content'])
+    assert own == ('read' if status == 200 else 'Error: HTTP 400') and f'POST {forge.path}' in note
+    assert status == 400 or 'again' not in note
+    assert not client.call('create_issue', steps=steps).get('isError') and forge.posts == 2
+
+
+def test_error_that_names_the_write_is_its_refusal(shell: Shell, upstream: Upstream) -> None:
+    forge = Forge(upstream, COMMENTS)
+    client = connect(shell, forge, actions=TOOL)
+    _, hold = begin_slow_read(client, upstream, forge)
+    forge.faults.append(drop())
+    steps = [{'url': forge.url, 'json': APPROVE, 'suffix': ' now'}]
+    for problem in 'outcome-unknown', 'possible-repeat':
+        result = client.call('create_issue', steps=steps, report='body')
+        assert is_refusal(result, problem) and 'urn:counterfoil' not in text(result) and forge.posts == 1
+    hold.release()
+
+
+def cancel(client: Client, call: Any) -> None:
+    client.send(method='notifications/cancelled', params={'requestId': call})
+    client.request('ping')
+    client.request('ping')
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('moment', ['before', 'during', 'after'])
+def test_retry_of_a_cancelled_call_gets_its_write(shell: Shell, upstream: Upstream, moment: str) -> None:
+    forge, hold, done = Forge(upstream, COMMENTS), Hold(), Hold()
+    client = connect(shell, forge)
+    reads = {name: {'url': f'{forge.url}/{name}', 'method': 'GET'} for name in ('before', 'after', 'done')}
+    steps = [reads['before'], {'url': forge.url, 'json': {'body': 'Looks good.'}}, reads['after'], reads['done']]
+    if moment == 'during':
+        forge.faults.append(held(hold, answer(201, body=b'{"id":1}')))
+    else:
+        upstream.plan(f'{forge.path}/{moment}', held(hold, answer(200)))
+    upstream.plan(f'{forge.path}/done', held(done, answer(200)))
+    call = client.begin('create_issue', steps=steps)
+    hold.wait_entered()
+    cancel(client, call)
+    hold.release()
+    done.wait_entered()
+    done.release()
+    note = client.call('create_issue', steps=steps)['content'][0]['text']
+    assert 'was not sent' in note and 'Call again only if a second write is wanted' in note and forge.posts == 1
+    assert len(client.call('create_issue', steps=steps)['content']) == 1 and forge.posts == 2
+
+
+def test_late_write_of_a_cancelled_call_serves_its_open_retry(shell: Shell, upstream: Upstream) -> None:
+    forge, holds = Forge(upstream, COMMENTS), [Hold(), Hold(), Hold()]
+    client = connect(shell, forge)
+    read = {'url': f'{forge.url}/other', 'method': 'GET'}
+    steps = [read, {'url': forge.url, 'json': {'body': 'Looks good.'}}, read]
+    upstream.plan(f'{forge.path}/other', *(held(hold, answer(200)) for hold in holds))
+    first = client.begin('create_issue', steps=steps)
+    holds[0].wait_entered()
+    cancel(client, first)
+    retry = client.begin('create_issue', steps=steps)
+    holds[1].wait_entered()
+    holds[0].release()
+    holds[2].wait_entered()
+    holds[1].release()
+    assert 'made once' in client.result(retry)['content'][0]['text'] and forge.posts == 1
+    holds[2].release()
+
+
+def test_refusal_of_a_cancelled_call_is_repeated(shell: Shell, upstream: Upstream) -> None:
     forge, hold = Forge(upstream, COMMENTS), Hold()
     client = connect(shell, forge)
-    upstream.plan(f'{forge.path}/other', held(hold, answer(400)))
-    other = client.begin('update_issue', steps=[{'url': f'{forge.url}/other', 'method': 'GET'}])
-    hold.wait_entered()
     forge.faults.append(answer(502))
-    assert 'a parallel one: This write may have been made' in post(client, forge)['content'][0]['text']
+    post(client, forge)
+    upstream.plan(f'{forge.path}/other', held(hold, answer(200)))
+    call = client.begin('create_issue', steps=[{'url': forge.url, 'json': APPROVE, 'optional': True},
+                                               {'url': f'{forge.url}/other', 'method': 'GET'}])
+    hold.wait_entered()
+    cancel(client, call)
     hold.release()
-    assert text(client.result(other)) == 'Error: HTTP 400'
+    assert is_refusal(post(client, forge), 'possible-repeat') and forge.posts == 1
+    assert not post(client, forge).get('isError') and forge.posts == 2
+
+
+def test_identical_calls_are_told_that_their_write_was_made(shell: Shell, upstream: Upstream) -> None:
+    forge = Forge(upstream, COMMENTS)
+    client = connect(shell, forge)
+    forge.faults.append(delayed(1, answer(201, body=b'{"id":1}')))
+    calls = [client.begin('create_issue', steps=[{'url': forge.url, 'json': {'body': 'Hello'}}]) for _ in range(3)]
+    results = [json.dumps(client.result(call)) for call in calls]
+    assert forge.posts == 1 and sum('made once' in result for result in results) >= 2  # the sender may end first
+    assert 'was not sent' not in results[0]
 
 
 @pytest.mark.every_case

@@ -87,7 +87,8 @@ static bool is_in_doubt(const struct request *request, enum client_report report
 /* A request from SQL gets no response. */
 static bool has_client(const struct request *request)
 {
-	return !request->input.intake && !request->must_settle && !request_has_left(request);
+	return !request->input.intake && !request->must_settle && !request_has_left(request) &&
+	       !enclosing_call_is_lost(request);
 }
 
 void delivery_add_to_settlement(struct request *request)
@@ -107,7 +108,7 @@ static bool tells_unknown(const struct request *request)
 
 	/* Beneath a call, outcome-unknown invites a repeat, so it does not count. */
 	if (enclosing_call_decides(request))
-		return problem == PROBLEM_POSSIBLE_REPEAT && enclosing_call_is_open(request);
+		return problem == PROBLEM_POSSIBLE_REPEAT && enclosing_call_can_tell(request);
 	return request->input.is_tool_call && request->result.has_operation &&
 	       (problem_is_unknown(problem) || problem == PROBLEM_POSSIBLE_REPEAT) &&
 	       wording_has_hold(request) && !request->face->relays_error(request);

@@ -1,15 +1,16 @@
-/* Ties a wrapped server's HTTP writes to its open tool calls (see enclosing_call.h). */
+/* Notes what became of a server's HTTP writes at their tool calls (see enclosing_call.h). */
 #include "gate/flow/declared/enclosing_call.h"
 
+#include "core/path_mask.h"
 #include "gate/flow/declared/declared.h"
 #include "json/json.h"
 
 #include <stdio.h>
 #include <sys/param.h>
 
-/* The server needs a moment to return a refusal before mcp.wait ends. */
-enum { RETURN_MS = 1000, ERROR_QUOTE_MAX = 200 };
+enum { ERROR_QUOTE_MAX = 200 };
 
+#define LOST_US	    INT64_C(3600000000) /* how long a lost result waits for a retry */
 #define MAY_BE_MADE "This write may have been made. "
 
 static struct str describe(const struct request *request, enum problem problem);
@@ -17,16 +18,17 @@ static struct str describe(const struct request *request, enum problem problem);
 /* The request's next call after `call`, or its first for NULL; or NULL. */
 static struct enclosing_call *next_call(const struct request *request, struct enclosing_call *call)
 {
-	const struct list *head = request->input.calls;
+	const struct call_owners *owners = request->input.calls;
 
-	if (!head)
+	if (!owners)
 		return NULL;
-	for (struct list *link = call ? call->link.next : head->next; link != head;
+	for (struct list *link = call ? call->link.next : owners->all->next; link != owners->all;
 	     link = link->next) {
 		call = list_entry(link, struct enclosing_call, link);
-		if (str_equal(call->run, request->input.calls_run) &&
-		    call->sent_us <= request->input.began_us)
-			return call;
+		for (size_t i = 0; i < owners->count; i++) {
+			if (owners->numbers[i] == call->number)
+				return call;
+		}
 	}
 	return NULL;
 }
@@ -37,44 +39,77 @@ static struct enclosing_call *next_call(const struct request *request, struct en
 	     call = next_call(request, call))
 /* NOLINTEND(bugprone-macro-parentheses) */
 
-void enclosing_call_find(struct request *request, struct list *calls, struct str run)
-{
-	struct request_input *input = &request->input;
-	int64_t ends_us = 0;
-
-	input->calls = calls;
-	input->calls_run = run;
-	for_each_call (call, request) {
-		ends_us = MAX(ends_us, call->ends_us);
-		input->call_count++;
-	}
-	if (!input->call_count)
-		input->calls = NULL;
-	if (!enclosing_call_decides(request))
-		return;
-	input->wait_ms = MAX((ends_us - input->began_us) / 1000 - RETURN_MS, 1);
-	input->waits_by_default = false;
-}
-
 bool enclosing_call_decides(const struct request *request)
 {
 	return request->input.calls && request->policy.action &&
 	       request->policy.action->is_implicit;
 }
 
-bool enclosing_call_is_open(const struct request *request)
-{
-	return next_call(request, NULL) != NULL;
-}
-
-bool enclosing_call_was_refused(const struct request *request, const struct operation_id *write)
+bool enclosing_call_is_lost(const struct request *request)
 {
 	for_each_call (call, request) {
-		if (call->problem == PROBLEM_POSSIBLE_REPEAT &&
-		    operation_id_equal(&call->operation, write))
+		if (call->is_lost)
 			return true;
 	}
 	return false;
+}
+
+/* A call has room for one refusal. One that may be another call's displaces no `possible-repeat`.
+ */
+static bool has_room(const struct request *request, const struct enclosing_call *call)
+{
+	return request->input.calls->tie != TIE_SHARED ||
+	       call->problem != PROBLEM_POSSIBLE_REPEAT ||
+	       operation_id_equal(&call->open.operation, &request->result.id);
+}
+
+bool enclosing_call_can_tell(const struct request *request)
+{
+	for_each_call (call, request) {
+		if (!has_room(request, call))
+			return false;
+	}
+	return next_call(request, NULL) != NULL;
+}
+
+static struct operation_id *find_given(struct enclosing_call *call,
+				       const struct operation_id *write)
+{
+	for (size_t i = 0; i < MIN(call->given_count, CALL_GIVEN_MAX); i++) {
+		if (operation_id_equal(&call->given[i], write))
+			return &call->given[i];
+	}
+	return NULL;
+}
+
+bool enclosing_call_was_given(const struct request *request, const struct operation_id *write)
+{
+	for_each_call (call, request) {
+		if (find_given(call, write))
+			return true;
+	}
+	return false;
+}
+
+static struct operation_id *find_lost(const struct request *request,
+				      const struct operation_id *write)
+{
+	const struct call_owners *owners = request->input.calls;
+
+	list_for_each_entry (struct enclosing_call, call, owners->all, link) {
+		if (call->is_lost && request->input.began_us - call->ends_us < LOST_US &&
+		    str_equal(call->run, owners->run) && find_given(call, write))
+			return find_given(call, write);
+	}
+	return NULL;
+}
+
+bool enclosing_call_was_lost(const struct request *request, const struct operation_id *write)
+{
+	const struct call_owners *owners = request->input.calls;
+
+	return owners && (find_lost(request, write) ||
+			  (owners->has_twin && enclosing_call_was_given(request, write)));
 }
 
 /* A write of the file's own action keeps the upstream's error, and any advice for an operator. */
@@ -95,24 +130,54 @@ static enum problem refusal_of(const struct request *request)
 	return problem && request->recovers_itself ? PROBLEM_OUTCOME_UNKNOWN : PROBLEM_NONE;
 }
 
+static struct call_note note_of(const struct request *request)
+{
+	struct call_note note = {request->input.calls->tie, request->result.id};
+	struct masked_path room;
+	struct str write = arena_printf(request->mem, "%.*s %.*s", STR_ARG(request->input.method),
+					STR_ARG(path_mask(request->input.parts.path, &room)));
+
+	snprintf(note.write, sizeof(note.write), "%.*s",
+		 STR_ARG(str_cut(write, sizeof(note.write) - 1)));
+	return note;
+}
+
 static void note(const struct request *request, struct enclosing_call *call, enum problem problem,
 		 struct str refusal)
 {
 	const struct request_result *result = &request->result;
 	const struct store_operation *write = &request->command.operation;
-	bool is_replay = result->is_replay && !result->problem.problem && record_is_done(write);
 
-	if (is_replay) {
+	if (result->is_replay && !result->problem.problem && record_is_done(write)) {
+		call->replay = note_of(request);
 		call->replayed_ms = write->sent_ms ? write->sent_ms : write->created_ms;
 		call->is_by_profile |= enclosing_call_decides(request);
+		call->may_repeat = write->is_per_content && !request->rules.unique_ms &&
+				   !request->decided.is_keyed_retry;
+	} else if (request->role == AS_SENDER) {
+		call->sent = result->id;
 	}
-	if (is_replay || problem)
-		call->is_shared |= request->input.call_count > 1;
-	if (problem || operation_id_equal(&call->operation, &result->id)) {
+	if (problem ? has_room(request, call)
+		    : operation_id_equal(&call->open.operation, &result->id)) {
+		call->open = note_of(request);
 		call->problem = problem;
-		call->operation = result->id;
 		snprintf(call->refusal, sizeof(call->refusal), "%.*s",
 			 STR_ARG(str_cut(refusal, sizeof(call->refusal) - 1)));
+	}
+}
+
+/* The write's result or its refusal now goes to these calls, in place of any that were lost. */
+static void give(const struct request *request)
+{
+	const struct operation_id *write = &request->result.id;
+
+	if (operation_id_equal(write, &(struct operation_id){0}))
+		return;
+	for (struct operation_id *lost; (lost = find_lost(request, write));)
+		*lost = (struct operation_id){0};
+	for_each_call (call, request) {
+		if (!find_given(call, write))
+			call->given[call->given_count++ % CALL_GIVEN_MAX] = *write;
 	}
 }
 
@@ -131,6 +196,9 @@ void enclosing_call_note(struct request *request)
 		request->result.problem.brief = refusal.at;
 	for_each_call (call, request)
 		note(request, call, problem, refusal);
+	if (problem == PROBLEM_POSSIBLE_REPEAT ||
+	    (!request->result.problem.problem && record_is_done(&request->command.operation)))
+		give(request);
 }
 
 static const char *lead_of(const struct request *request, enum problem problem)

@@ -44,6 +44,8 @@ enum step declared_read(struct request *request)
 		return refuse_missing(request, write);
 	if (r == 0)
 		r = read_lookups(request, write);
+	if (r == 0)
+		r = enclosing_call_match(request);
 	if (r != 0 && request->mem->has_hit_ceiling) /* a retry would reach it too */
 		return request_problem(request, PROBLEM_BODY_TOO_LARGE, PARSE_LIMIT_DETAIL);
 	if (r != 0)

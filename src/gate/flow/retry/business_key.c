@@ -273,21 +273,22 @@ static void judge_by_arrival(struct request *request, struct declared_lookup *lo
 	struct declared_hit *hit = &lookup->hit;
 	const struct store_operation *write = hit->record;
 	bool is_in_call = request->declared->claim.is_in_call;
+	bool was_lost = write && enclosing_call_was_lost(request, &write->id);
 
 	if (is_in_call && hit->is_past_hold && !write->is_followed &&
 	    promise_hold_lasts(request, write)) {
 		hit->is_past_hold = hit->is_untold = false;
 		hit->holds_key = true;
 	}
-	hit->is_untold =
-		hit->is_untold && (request->input.is_tool_call || is_in_call) &&
-		(enclosing_call_was_refused(request, &write->id) || !arrival->was_repeat_refused ||
-		 !write->was_repeat_refused || !operation_id_equal(&arrival->write, &write->id) ||
-		 delivery_is_later(request, &write->id, REPORTS_UNKNOWN));
+	hit->is_untold = hit->is_untold && (request->input.is_tool_call || is_in_call) &&
+			 (was_lost || enclosing_call_was_given(request, &write->id) ||
+			  !arrival->was_repeat_refused || !write->was_repeat_refused ||
+			  !operation_id_equal(&arrival->write, &write->id) ||
+			  delivery_is_later(request, &write->id, REPORTS_UNKNOWN));
 	if (!is_live_content_write(hit) || hit->is_past_hold)
 		return;
 	hit->holds_key |=
-		arrival->held_key || !operation_id_equal(&arrival->write, &write->id) ||
+		was_lost || arrival->held_key || !operation_id_equal(&arrival->write, &write->id) ||
 		has_client_key(&request->declared->claim, write) ||
 		(write->is_reported && delivery_is_later(request, &write->id, REPORTS_SUCCESS));
 	hit->is_recent &= request->input.is_tool_call && !hit->holds_key &&

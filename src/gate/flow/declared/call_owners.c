@@ -1,0 +1,196 @@
+/*
+ * Finds the tool calls that may have made a server's HTTP write (see enclosing_call.h).
+ *
+ * A call is ruled out only by another whose arguments have the write's longest text, and more of
+ * its values besides all those of that call. In doubt, the write belongs to both.
+ */
+#include "gate/flow/declared/enclosing_call.h"
+
+#include "base/err.h"
+#include "gate/flow/declared/declared.h"
+#include "json/json.h"
+
+#include <stdlib.h>
+#include <sys/param.h>
+
+/* The server needs a moment to return a refusal before mcp.wait ends. */
+enum { RETURN_MS = 1000, LOST_MAX = 32, VALUES_MAX = 64, HAS_TEXT = 1 };
+
+struct candidate {
+	const struct enclosing_call *call;
+	uint64_t values; /* a bit for each of the write's that its arguments have */
+};
+
+void enclosing_call_open(struct list *calls, struct enclosing_call *call)
+{
+	static uint64_t opened;
+
+	call->number = ++opened;
+	list_append(calls, &call->link);
+}
+
+void enclosing_call_lose(struct list *calls, struct enclosing_call *call, int64_t ends_us)
+{
+	struct enclosing_call *copy = malloc(sizeof(*copy));
+
+	if (!copy)
+		return;
+	*copy = *call;
+	copy->is_lost = true;
+	copy->ends_us = ends_us;
+	buf_init(&call->arguments, 0);
+	list_append(calls, &copy->link);
+	enclosing_call_forget(calls, call->run.at, LOST_MAX);
+}
+
+void enclosing_call_forget(struct list *calls, const char *run, size_t kept)
+{
+	for (struct list *link = calls->previous, *before; link != calls; link = before) {
+		struct enclosing_call *call = list_entry(link, struct enclosing_call, link);
+
+		before = link->previous;
+		if (!call->is_lost || call->run.at != run)
+			continue;
+		if (kept) {
+			kept--;
+			continue;
+		}
+		list_remove(link);
+		buf_fini(&call->arguments);
+		free(call);
+	}
+}
+
+/* As a whole JSON value, or as a segment of a path or URL in one. */
+static bool has_value(struct str arguments, struct str value)
+{
+	for (size_t at; value.len && (at = str_index(arguments, value)) < arguments.len;
+	     arguments = str_from_index(arguments, at + value.len)) {
+		if (at && at + value.len < arguments.len &&
+		    strchr("\"/:,[#", arguments.at[at - 1]) &&
+		    strchr("\"/,]}#", arguments.at[at + value.len]))
+			return true;
+	}
+	return false;
+}
+
+/* The strings of its body as JSON, with the longest first, and its route's parameters. */
+static int list_values(struct request *request, struct str out[VALUES_MAX])
+{
+	const struct json_value *body = request->reading->body;
+	const struct route *route = &request->policy.action->route;
+	size_t members = body && body->type == JSON_OBJECT ? body->object.count : 0;
+
+	for (size_t i = 0, count = 1; i < members && count < VALUES_MAX - ROUTE_SEGMENTS_MAX; i++) {
+		const struct json_value *value = body->object.members[i].value;
+
+		if (value->type != JSON_STRING || !value->string.len)
+			continue;
+		if (json_canonical_str(value, request->mem, &out[count]) != 0)
+			return FAIL_MEMORY;
+		if (out[count].len > out[0].len)
+			out[0] = out[count];
+		count++;
+	}
+	if (route->parameter_count)
+		route_values(route, request->reading->path, out + VALUES_MAX - ROUTE_SEGMENTS_MAX);
+	return 0;
+}
+
+/* A cancelled call also gives way to its retry, and to any open call if it lacks the text. */
+static bool rules_out(const struct candidate *other, const struct candidate *own)
+{
+	bool has_all = other->values & HAS_TEXT && !(own->values & ~other->values);
+
+	if (own->call->is_lost && !other->call->is_lost)
+		return has_all || !(own->values & HAS_TEXT);
+	return has_all && other->values != own->values &&
+	       (own->call->is_lost || !other->call->is_lost);
+}
+
+static bool is_twin(const struct enclosing_call *a, const struct enclosing_call *b)
+{
+	return str_equal(buf_str(&a->arguments), buf_str(&b->arguments));
+}
+
+static bool is_candidate(const struct request *request, const struct enclosing_call *call,
+			 struct str run)
+{
+	return str_equal(call->run, run) && call->sent_us <= request->input.began_us &&
+	       (!call->is_lost || request->input.began_us < call->ends_us);
+}
+
+/* Leaves input.calls as it is if no call is left. */
+static int tie(struct request *request, struct list *calls, struct str run,
+	       const struct str values[VALUES_MAX])
+{
+	const struct enclosing_call *first = NULL;
+	struct call_owners *owners;
+	struct candidate *all;
+	size_t count = 0;
+
+	list_for_each_entry (struct enclosing_call, call, calls, link)
+		count += is_candidate(request, call, run);
+	if (!count)
+		return 0;
+	all = arena_zalloc(request->mem, count * sizeof(*all));
+	owners = arena_zalloc(request->mem, sizeof(*owners) + count * sizeof(uint64_t));
+	if (!all || !owners)
+		return FAIL_MEMORY;
+	count = 0;
+	list_for_each_entry (struct enclosing_call, call, calls, link) {
+		if (!is_candidate(request, call, run))
+			continue;
+		for (size_t i = 0; values && i < VALUES_MAX; i++)
+			all[count].values |=
+				(uint64_t)has_value(buf_str(&call->arguments), values[i]) << i;
+		all[count++].call = call;
+	}
+	for (size_t i = 0; i < count; i++) {
+		const struct enclosing_call *call = all[i].call;
+		size_t other = 0;
+
+		while (other < count && !rules_out(&all[other], &all[i]))
+			other++;
+		for (size_t k = 0; k < i; k++)
+			owners->has_twin |= all[i].values & HAS_TEXT && is_twin(call, all[k].call);
+		if (other < count)
+			continue;
+		owners->numbers[owners->count++] = call->number;
+		owners->ends_us = MAX(owners->ends_us, call->ends_us);
+		if (!first)
+			first = call;
+		else if (all[i].values & HAS_TEXT && is_twin(call, first))
+			owners->tie = MAX(owners->tie, TIE_IDENTICAL);
+		else
+			owners->tie = TIE_SHARED;
+	}
+	owners->all = calls;
+	owners->run = run;
+	request->input.calls = owners;
+	return 0;
+}
+
+int enclosing_call_find(struct request *request, struct list *calls, struct str run)
+{
+	struct request_input *input = &request->input;
+	int r = calls ? tie(request, calls, run, NULL) : 0;
+
+	if (enclosing_call_decides(request)) {
+		input->wait_ms =
+			MAX((input->calls->ends_us - input->began_us) / 1000 - RETURN_MS, 1);
+		input->waits_by_default = false;
+	}
+	return r;
+}
+
+int enclosing_call_match(struct request *request)
+{
+	const struct call_owners *owners = request->input.calls;
+	struct str values[VALUES_MAX] = {0};
+
+	if (!owners)
+		return 0;
+	return list_values(request, values) ? FAIL_MEMORY
+					    : tie(request, owners->all, owners->run, values);
+}
