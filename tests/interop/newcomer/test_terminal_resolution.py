@@ -59,7 +59,7 @@ def test_three_jobs_finish_once_each(start_gateway, upstream: Upstream, shop: Pr
 
     assert [job(ref) for ref in 'ABCABC'] == [None] * 6
     status = f'counterfoil status --data {gate.data}'
-    [command] = re.findall(r'Run (counterfoil .*?) To approve', terminal(status).text)
+    [command] = re.findall(r'Run (counterfoil .*?) or, for a browser', terminal(status).text)
     glance = terminal(command, (ANSWER, 'search'), ('Search: ', 'stop'))
     [example] = re.findall(r'For example: (GET \S+)', glance.text)
     assert glance.status == 1 and '"ref": "A"' in glance.text
