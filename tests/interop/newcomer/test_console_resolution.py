@@ -44,7 +44,7 @@ def test_three_jobs_finish_once_each(page: Page, shop: Program) -> None:  # noqa
 
     search(ids['A'])  # as offered, it lists all orders
     page.wait_text('GET /orders found 1 possible result')
-    page.wait_text('2 results with differences')
+    page.wait_text('2 results ')  # refused under a business key, and otherwise only different
     page.shot('upstream-search')
     page.press('Use this result…', ids['A'])
     page.press('Mark as executed', ids['A'])
