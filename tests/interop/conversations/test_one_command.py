@@ -64,6 +64,7 @@ def set_up(host):
         init.answer(r'start 4 servers\?', 'y')
         link = init.expect(r'open this link.*\n(http\S+)\r\n')[1]
         urllib.request.build_opener(urllib.request.ProxyHandler({})).open(link, timeout=60).close()
+        init.answer(r'The gitlab profile(?s:.*)Use it\?', 'n')
         init.expect('Which must not run twice')
         numbers = {tool: number for number, tool in re.findall(r'(\d+)  (\w+/\w+)', init.screen)}
         assert 'files/move_file' in numbers and 'files/write_file' not in numbers
