@@ -31,8 +31,8 @@ static const char *const stalls[] = {
 	[STALL_DORMANT] = "the gateway sends nothing until a run or an MCP wrapper uses it",
 	[STALL_NO_UPSTREAM] = "no loaded file declares its upstream or MCP server",
 	[STALL_DISCONNECTED] = "its MCP server is not connected",
-	[STALL_NEVER_RETRIED] = "a probe found nothing, and no retry has sent it since; a write "
-				"with another idempotency key may have replaced it",
+	[STALL_NEVER_RETRIED] = ("a probe found nothing, and no retry has sent it since; a write "
+				 "with another idempotency key may have replaced it"),
 	[STALL_NO_PROGRESS] = "it has made no progress",
 	[STALL_UNAUTHORIZED] = "the upstream rejects its client's credential (401)",
 	[STALL_ABSENT_AFTER_RELEASE] =
