@@ -16,4 +16,10 @@ int recognise_with_body(struct request *request, struct str body, struct hash *o
 /* Would the request have the operation's fingerprint under its account and declaration? */
 bool recognise_has_content_of(struct request *request, const struct store_operation *operation);
 
+/*
+ * Replaces `content`, a request_unscoped_fingerprint(), by one without the labels that only link a
+ * multipart body's parts. 0; positive if it has none; FAIL_MEMORY.
+ */
+int recognise_linked_parts(struct request *request, struct str query, struct hash *content);
+
 #endif

@@ -161,7 +161,8 @@ static int describe(struct request *request, struct fingerprint_request *out_fac
 	return 0;
 }
 
-int request_unscoped_fingerprint(struct request *request, struct str query, struct hash *out)
+static int unscoped_fingerprint(struct request *request, struct str query, bool relabels,
+				struct hash *out)
 {
 	struct fingerprint_request facts;
 	int r = describe(request, &facts);
@@ -169,10 +170,27 @@ int request_unscoped_fingerprint(struct request *request, struct str query, stru
 	if (r != 0)
 		return r;
 	facts.account = STR(ACCOUNT_ANONYMOUS);
-	facts.relabels = false;
+	facts.relabels = relabels;
 	facts.query = query;
 	facts.has_query = query.len > 0;
 	return fingerprint_digest(&facts, request->mem->ceiling, out);
+}
+
+int request_unscoped_fingerprint(struct request *request, struct str query, struct hash *out)
+{
+	return unscoped_fingerprint(request, query, false, out);
+}
+
+int recognise_linked_parts(struct request *request, struct str query, struct hash *content)
+{
+	struct hash sent = *content;
+	int r;
+
+	if (!str_starts_with_nocase(request_header(request, STR("Content-Type")),
+				    STR("multipart/")))
+		return 1;
+	r = unscoped_fingerprint(request, query, true, content);
+	return r == 0 ? hash_equal(content, &sent) : r;
 }
 
 int recognise_with_body(struct request *request, struct str body, struct hash *out)

@@ -16,6 +16,7 @@
 #include "gate/caller/sigv4.h"
 #include "gate/flow/declared/earlier.h"
 #include "gate/flow/keys/action_intent.h"
+#include "gate/flow/recognise.h"
 #include "gate/operations.h"
 
 #include <endian.h>
@@ -225,6 +226,8 @@ static int add_origin(struct request *request, struct store_command *command)
 		return FAIL_MEMORY;
 	describe_origin(request, &content, &command->operation.origin);
 	r = action_intent_digest(request, query, &content);
+	if (r > 0)
+		r = recognise_linked_parts(request, query, &content);
 	if (r != 0)
 		return r < 0 ? r : 0;
 	command->claim.former_origin = command->operation.origin;
