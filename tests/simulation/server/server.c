@@ -186,9 +186,9 @@ static void on_response(void *argument)
 	if (str_contains(response, STR("possible-repeat")) && state.host->step->route->has_marker &&
 	    !state.was_forbidden)
 		violate(undecided, STR("a marked write is refused as a possible repeat"));
-	if (state.pipe->has_eof || !gateway_is_ready())
+	if (state.pipe->has_eof)
 		return;
-	if (status != 201 && state.server_tries++ < option(RESENDS))
+	if (status != 201 && gateway_is_ready() && state.server_tries++ < option(RESENDS))
 		post();
 	else
 		reply(text_of("{\"isError\":%s,\"content\":[{\"type\":\"text\",\"text\":\"%d\"}]}",
