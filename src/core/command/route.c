@@ -291,10 +291,11 @@ static bool match_segments(const struct route *route, struct str path, struct st
 	if (path.len == 1)
 		return route->count == 0;
 	while (str_split(&rest, '/', &text)) {
-		const struct route_segment *segment = &route->segments[matched];
+		const struct route_segment *segment;
 
-		if (matched++ == route->count || text.len == 0)
+		if (matched == route->count || text.len == 0)
 			return false;
+		segment = &route->segments[matched++];
 		if (!route_segment_matches(segment, text, values ? values + parameters : NULL))
 			return false;
 		parameters += segment->parameter_count;
