@@ -67,7 +67,7 @@ def java(tmp_path_factory: pytest.TempPathFactory) -> list[object]:
 
 def test_perl(world: World) -> None:
     world.shell.variables['SSL_CERT_FILE'] = str(world.certs.ca)
-    assert world.check([installed('perl'), CLIENTS / 'writer.pl'], ('LWP', 'Tiny', 'Mojo')).end() == 6
+    assert world.check(['/usr/bin/perl', CLIENTS / 'writer.pl'], ('LWP', 'Tiny', 'Mojo')).end() == 6
 
 
 def test_java(world: World, java: list[object]) -> None:
@@ -108,7 +108,7 @@ def test_java_keeps_the_users_proxy_for_other_hosts(request: pytest.FixtureReque
 def test_children_with_their_own_environment(world: World, java: list[object], parent: str) -> None:
     world.shell.variables['SSL_CERT_FILE'] = str(world.certs.ca)
     assert world.check(WITH_OWN_ENVIRONMENT[parent] + java, ('HttpClient',)).write('property', 'a') == 'b'
-    world.check([*WITH_OWN_ENVIRONMENT[parent], installed('perl'), CLIENTS / 'writer.pl'], ('LWP',))
+    world.check([*WITH_OWN_ENVIRONMENT[parent], '/usr/bin/perl', CLIENTS / 'writer.pl'], ('LWP',))
 
 
 def test_java_in_a_nested_run_reaches_the_outer_runs_hosts(world: World, java: list[object]) -> None:

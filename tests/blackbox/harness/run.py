@@ -52,7 +52,7 @@ class Shell(Host):
             return options
         if options and self.settings is not None:
             return *self.declare('default', **self.settings), *options
-        return (*self.configure(), *options) if ON_POSTGRES else options
+        return (*self.configure(version=2), *options) if ON_POSTGRES and options else options
 
     def argv(self, options, command):
         program = self.variables.get('FAULT_PROGRAM', self.binary)
