@@ -2,6 +2,9 @@
 import fnmatch
 
 PATTERNS = {
+    'starts a run without a file, which has a SQLite store': [
+        'run/test_report.py::test_run_without_a_host_lists_the_hosts',
+    ],
     'inspects signing key files, which only SQLite gateways have': [
         'audit/test_audit.py::test_keys',
         'audit/test_audit_epochs.py::test_rotate',
