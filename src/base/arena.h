@@ -55,6 +55,9 @@ void *arena_zalloc(struct arena *arena, size_t size);
 /* A copy with a NUL after it; {NULL, 0} when there is no room. An empty text copies to "". */
 struct str arena_str(struct arena *arena, struct str text);
 
+/* Replaces *text with such a copy. False without room. */
+bool arena_keep(struct arena *arena, struct str *text);
+
 /* printf into the arena; {NULL, 0} when there is no room. */
 struct str arena_printf(struct arena *arena, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));

@@ -52,6 +52,12 @@ struct str arena_str(struct arena *arena, struct str text)
 	return str_of(copy, text.len);
 }
 
+bool arena_keep(struct arena *arena, struct str *text)
+{
+	*text = arena_str(arena, *text);
+	return text->at != NULL;
+}
+
 struct str arena_printf(struct arena *arena, const char *format, ...)
 {
 	va_list arguments;

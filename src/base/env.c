@@ -95,3 +95,23 @@ bool env_is_host(void)
 
 	return stat("/proc/self/ns/pid", &space) == 0 && space.st_ino == first;
 }
+
+struct timespec time_in_us(clockid_t clock, int64_t us)
+{
+	struct timespec now;
+	int64_t ns;
+
+	clock_gettime(clock, &now);
+	ns = now.tv_nsec + us % 1000000 * 1000;
+	return (struct timespec){now.tv_sec + us / 1000000 + ns / 1000000000, ns % 1000000000};
+}
+
+void cond_init_monotonic(pthread_cond_t *condition)
+{
+	pthread_condattr_t attributes;
+
+	pthread_condattr_init(&attributes);
+	pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
+	pthread_cond_init(condition, &attributes);
+	pthread_condattr_destroy(&attributes);
+}

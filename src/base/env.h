@@ -7,6 +7,7 @@
 #ifndef BASE_ENV_H
 #define BASE_ENV_H
 
+#include <pthread.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -54,6 +55,11 @@ static inline void env_random(const struct env *env, void *out, size_t len)
  * characters and a NUL. Times outside the years 0–9999 are clamped.
  */
 void time_format(int64_t wall_ms, char out[25]);
+
+/* For pthread_cond_timedwait(): a deadline by `clock`, and a condition that uses CLOCK_MONOTONIC.
+ */
+struct timespec time_in_us(clockid_t clock, int64_t us);
+void cond_init_monotonic(pthread_cond_t *condition);
 
 /* Whether this process is in the machine's first PID namespace, and so in no container. */
 bool env_is_host(void);

@@ -137,3 +137,39 @@ void hex_write(const uint8_t *bytes, size_t len, char *out)
 		out[2 * i + 1] = digits[bytes[i] & 15];
 	}
 }
+
+bool str_is_word(struct str text, const char *others)
+{
+	for (size_t i = 0; i < text.len; i++) {
+		if (!ascii_is_word(text.at[i], others))
+			return false;
+	}
+	return true;
+}
+
+bool str_is_within(struct str text, char first, char last)
+{
+	for (size_t i = 0; i < text.len; i++) {
+		if (text.at[i] < first || text.at[i] > last)
+			return false;
+	}
+	return true;
+}
+
+bool str_has_control(struct str text)
+{
+	for (size_t i = 0; i < text.len; i++) {
+		if ((unsigned char)text.at[i] < ' ' || text.at[i] == 0x7f)
+			return true;
+	}
+	return false;
+}
+
+size_t str_count_characters(struct str text)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < text.len; i++)
+		count += ((unsigned char)text.at[i] & 0xc0) != 0x80;
+	return count;
+}

@@ -48,6 +48,17 @@ static inline bool ascii_is_digit(char c)
 	return c >= '0' && c <= '9';
 }
 
+static inline bool ascii_is_letter(char c)
+{
+	return ascii_lower(c) >= 'a' && ascii_lower(c) <= 'z';
+}
+
+/* A letter, a digit or one of `others`. */
+static inline bool ascii_is_word(char c, const char *others)
+{
+	return ascii_is_letter(c) || ascii_is_digit(c) || (c && strchr(others, c));
+}
+
 /* Equal when ASCII letters are compared without case. Most equal names have the same case too. */
 static inline bool str_equal_nocase(struct str a, struct str b)
 {
@@ -129,6 +140,16 @@ static inline size_t str_span(struct str text, const char *set)
 		len++;
 	return len;
 }
+
+/* Whether each byte is ascii_is_word(), or is from `first` to `last`. An empty text passes. */
+bool str_is_word(struct str text, const char *others);
+bool str_is_within(struct str text, char first, char last);
+
+/* Does it have a byte below the space, or DEL? */
+bool str_has_control(struct str text);
+
+/* Of UTF-8. */
+size_t str_count_characters(struct str text);
 
 /* At most `max` bytes of it: of UTF-8, whole characters. */
 struct str str_cut(struct str text, size_t max);

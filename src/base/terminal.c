@@ -91,11 +91,7 @@ void terminal_append(struct buf *out, struct str text)
 
 size_t terminal_width(struct str text)
 {
-	size_t width = 0;
-
-	for (size_t i = 0; i < text.len; i++)
-		width += ((uint8_t)text.at[i] & 0xc0) != 0x80;
-	return width;
+	return str_count_characters(text);
 }
 
 void terminal_append_cut(struct buf *out, struct str text, size_t width)

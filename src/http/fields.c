@@ -185,3 +185,11 @@ uint32_t http_prefer_wait(const struct http_field *fields, size_t count)
 	}
 	return 0;
 }
+
+struct str http_request_value(const struct http_request *request, struct str name)
+{
+	const struct http_field *field =
+		http_field_find(request->fields, request->field_count, name);
+
+	return field ? field->value : STR("");
+}

@@ -109,6 +109,7 @@ int http_body_read(struct http_body *body, struct str bytes, size_t *out_used, s
 /* Fields. */
 const struct http_field *http_field_find(const struct http_field *fields, size_t count,
 					 struct str name); /* the first; NULL */
+struct str http_request_value(const struct http_request *request, struct str name); /* or empty */
 size_t http_field_count(const struct http_field *fields, size_t count, struct str name);
 
 /* Have the comma-separated lists in the fields called `name` a `member` (without case)? */

@@ -162,6 +162,8 @@ struct json_writer {
 	bool needs_comma;
 };
 void json_writer_init(struct json_writer *writer, struct buf *out);
+/* Initialises `out` too, with at most `max` bytes, and opens an object in it. */
+void json_begin_object(struct json_writer *writer, struct buf *out, size_t max);
 void json_open_object(struct json_writer *writer);
 void json_close_object(struct json_writer *writer);
 void json_open_array(struct json_writer *writer);
@@ -177,11 +179,22 @@ void json_null(struct json_writer *writer);
 void json_time(struct json_writer *writer, int64_t wall_ms); /* RFC 3339 */
 void json_raw(struct json_writer *writer, struct str json);  /* one whole value, as it is */
 
+/* In its canonical form; NULL writes null. `mem` is used on the way. */
+void json_tree(struct json_writer *writer, const struct json_value *value, struct arena *mem);
+
 /* A member with its value: a text, null where it is empty; a time; a number; a boolean. */
 void json_put_text(struct json_writer *writer, const char *name, struct str text);
 void json_put_time(struct json_writer *writer, const char *name, int64_t wall_ms);
 void json_put_integer(struct json_writer *writer, const char *name, int64_t number);
 void json_put_boolean(struct json_writer *writer, const char *name, bool value);
+
+/* A member whose value is opened. */
+void json_put_object(struct json_writer *writer, const char *name);
+void json_put_array(struct json_writer *writer, const char *name);
+
+/* A member as json_text() writes it, and one with bytes in hexadecimal. */
+void json_put_c_text(struct json_writer *writer, const char *name, const char *text);
+void json_put_hex(struct json_writer *writer, const char *name, const uint8_t *bytes, size_t size);
 
 /* Is it UTF-8 from end to end? What goes through json_string() unchanged is. */
 bool json_is_utf8(struct str text);

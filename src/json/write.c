@@ -16,6 +16,13 @@ void json_writer_init(struct json_writer *writer, struct buf *out)
 	*writer = (struct json_writer){.out = out};
 }
 
+void json_begin_object(struct json_writer *writer, struct buf *out, size_t max)
+{
+	buf_init(out, max);
+	json_writer_init(writer, out);
+	json_open_object(writer);
+}
+
 static bool is_plain(struct str text)
 {
 	return str_plain_prefix(text) == text.len;
@@ -175,6 +182,16 @@ void json_raw(struct json_writer *writer, struct str json)
 	buf_append_str(writer->out, json);
 }
 
+void json_tree(struct json_writer *writer, const struct json_value *value, struct arena *mem)
+{
+	struct str text = STR("null");
+
+	if (value && json_canonical_str(value, mem, &text) != 0)
+		writer->out->is_spoiled = true;
+	else
+		json_raw(writer, text);
+}
+
 /* Strings */
 
 static int put_special(struct buf *out, unsigned char byte);
@@ -246,4 +263,35 @@ void json_put_boolean(struct json_writer *writer, const char *name, bool value)
 {
 	json_name(writer, name);
 	json_boolean(writer, value);
+}
+
+void json_put_c_text(struct json_writer *writer, const char *name, const char *text)
+{
+	json_name(writer, name);
+	json_text(writer, text);
+}
+
+void json_put_hex(struct json_writer *writer, const char *name, const uint8_t *bytes, size_t size)
+{
+	char digits[2];
+
+	json_name(writer, name);
+	json_raw(writer, STR("\""));
+	for (size_t i = 0; i < size; i++) {
+		hex_write(&bytes[i], 1, digits);
+		buf_append(writer->out, digits, sizeof(digits));
+	}
+	buf_append_byte(writer->out, '"');
+}
+
+void json_put_object(struct json_writer *writer, const char *name)
+{
+	json_name(writer, name);
+	json_open_object(writer);
+}
+
+void json_put_array(struct json_writer *writer, const char *name)
+{
+	json_name(writer, name);
+	json_open_array(writer);
 }
