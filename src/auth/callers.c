@@ -129,12 +129,6 @@ static struct entry *find_id(struct callers *callers, struct str id)
 
 /* -- copying ----------------------------------------------------------------------- */
 
-static bool copy_text(struct arena *mem, struct str *text)
-{
-	*text = arena_str(mem, *text);
-	return text->at != NULL;
-}
-
 static bool copy_actions(struct arena *mem, struct str **actions, size_t count)
 {
 	struct str *copies = arena_zalloc(mem, (count + 1) * sizeof(*copies));
@@ -143,7 +137,7 @@ static bool copy_actions(struct arena *mem, struct str **actions, size_t count)
 		return false;
 	for (size_t i = 0; i < count; i++) {
 		copies[i] = (*actions)[i];
-		if (!copy_text(mem, &copies[i]))
+		if (!arena_keep(mem, &copies[i]))
 			return false;
 	}
 	*actions = copies;
@@ -153,10 +147,10 @@ static bool copy_actions(struct arena *mem, struct str **actions, size_t count)
 static bool copy_record(struct arena *mem, const struct key_record *record, struct key_record *out)
 {
 	*out = *record;
-	return copy_text(mem, &out->id) && copy_text(mem, &out->account) &&
-	       copy_text(mem, &out->agent) && copy_text(mem, &out->label) &&
-	       copy_text(mem, &out->created_by) && copy_text(mem, &out->revoked_by) &&
-	       copy_text(mem, &out->revoked_why) && copy_text(mem, &out->task) &&
+	return arena_keep(mem, &out->id) && arena_keep(mem, &out->account) &&
+	       arena_keep(mem, &out->agent) && arena_keep(mem, &out->label) &&
+	       arena_keep(mem, &out->created_by) && arena_keep(mem, &out->revoked_by) &&
+	       arena_keep(mem, &out->revoked_why) && arena_keep(mem, &out->task) &&
 	       copy_actions(mem, &out->actions, out->action_count);
 }
 
@@ -172,8 +166,8 @@ static bool copy_caller(struct arena *mem, const struct key_record *record, stru
 		.actions = record->actions,
 		.action_count = record->action_count,
 	};
-	return copy_text(mem, &out->account) && copy_text(mem, &out->agent) &&
-	       copy_text(mem, &out->credential) && copy_text(mem, &out->task) &&
+	return arena_keep(mem, &out->account) && arena_keep(mem, &out->agent) &&
+	       arena_keep(mem, &out->credential) && arena_keep(mem, &out->task) &&
 	       copy_actions(mem, &out->actions, out->action_count);
 }
 
@@ -361,7 +355,7 @@ static bool copy_use(struct entry *entry, struct arena *mem, struct callers_use 
 {
 	*out = (struct callers_use){entry->record.id, atomic_load(&entry->used_ms),
 				    kind_of(&entry->record) == FOR_TASK, entry->serial};
-	return copy_text(mem, &out->id);
+	return arena_keep(mem, &out->id);
 }
 
 /* Under the lock. */

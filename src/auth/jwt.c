@@ -247,12 +247,8 @@ static bool read_name(const struct json_value *claims, struct str claim, struct 
 	const struct json_value *value = find_claim(claims, claim);
 
 	if (!value || value->type != JSON_STRING || !value->string.len ||
-	    value->string.len > JWT_NAME_MAX)
+	    value->string.len > JWT_NAME_MAX || str_has_control(value->string))
 		return false;
-	for (size_t i = 0; i < value->string.len; i++) {
-		if ((unsigned char)value->string.at[i] < ' ' || value->string.at[i] == 0x7f)
-			return false;
-	}
 	*out = arena_str(mem, value->string);
 	return out->at != NULL;
 }

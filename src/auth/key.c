@@ -42,21 +42,10 @@ bool key_is_meant(struct str text)
 	return str_starts_with(text, STR(TEXT_PREFIX));
 }
 
-static bool is_base64url(char c)
-{
-	return (c >= 'A' && c <= 'Z') || (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') ||
-	       c == '-' || c == '_';
-}
-
 bool key_is_whole(struct str text)
 {
-	if (text.len != KEY_TEXT || !key_is_meant(text))
-		return false;
-	for (size_t i = PREFIX; i < KEY_TEXT; i++) {
-		if (!is_base64url(text.at[i]))
-			return false;
-	}
-	return true;
+	return text.len == KEY_TEXT && key_is_meant(text) &&
+	       str_is_word(str_from_index(text, PREFIX), "-_");
 }
 
 bool key_is_in(struct str text)
@@ -115,10 +104,8 @@ void key_record_write(const struct key_record *record, struct buf *out)
 	if (record->task.len)
 		json_pair(&json, "task", record->task);
 	json_pair(&json, "role", str_from(role_name(record->role)));
-	json_name(&json, "all_accounts");
-	json_boolean(&json, record->has_all_accounts);
-	json_name(&json, "actions");
-	json_open_array(&json);
+	json_put_boolean(&json, "all_accounts", record->has_all_accounts);
+	json_put_array(&json, "actions");
 	for (size_t i = 0; i < record->action_count; i++)
 		json_string(&json, record->actions[i]);
 	json_close_array(&json);

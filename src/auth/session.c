@@ -44,12 +44,6 @@ void session_draw_secret(const struct env *env, char out_text[SESSION_TEXT + 1])
 
 /* -- whose it is ------------------------------------------------------------------- */
 
-static bool copy(struct arena *mem, struct str *text)
-{
-	*text = arena_str(mem, *text);
-	return text->at != NULL;
-}
-
 static bool copy_actions(struct arena *mem, struct caller *caller)
 {
 	struct str *actions = arena_alloc(mem, (caller->action_count + 1) * sizeof(*actions));
@@ -58,7 +52,7 @@ static bool copy_actions(struct arena *mem, struct caller *caller)
 		return false;
 	for (size_t i = 0; i < caller->action_count; i++) {
 		actions[i] = caller->actions[i];
-		if (!copy(mem, &actions[i]))
+		if (!arena_keep(mem, &actions[i]))
 			return false;
 	}
 	caller->actions = actions;
@@ -68,8 +62,8 @@ static bool copy_actions(struct arena *mem, struct caller *caller)
 bool session_caller_copy(struct arena *mem, const struct caller *from, struct caller *out_caller)
 {
 	*out_caller = *from;
-	return copy(mem, &out_caller->account) && copy(mem, &out_caller->agent) &&
-	       copy(mem, &out_caller->credential) && copy_actions(mem, out_caller);
+	return arena_keep(mem, &out_caller->account) && arena_keep(mem, &out_caller->agent) &&
+	       arena_keep(mem, &out_caller->credential) && copy_actions(mem, out_caller);
 }
 
 /* -- sessions ---------------------------------------------------------------------- */

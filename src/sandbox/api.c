@@ -77,12 +77,9 @@ void api_error(struct api_reply *reply, int status, const char *code, const char
 	reply->status = status;
 	json_writer_init(&writer, &reply->body);
 	json_open_object(&writer);
-	json_name(&writer, "error");
-	json_open_object(&writer);
-	json_name(&writer, "code");
-	json_text(&writer, code);
-	json_name(&writer, "message");
-	json_text(&writer, message);
+	json_put_object(&writer, "error");
+	json_put_c_text(&writer, "code", code);
+	json_put_c_text(&writer, "message", message);
 	json_close_object(&writer);
 	json_close_object(&writer);
 	buf_append_byte(&reply->body, '\n');

@@ -100,12 +100,11 @@ bool api_read_object(struct api_work *work, struct json_value **out_object)
 /* A member that is a text of 1 to API_NAME_MAX bytes. */
 static bool read_text(const struct draft *draft, const char *name, struct str *out_text)
 {
-	const struct json_value *value = json_member(draft->wish, str_from(name));
+	struct str text = json_member_str(draft->wish, name);
 
-	if (!value || value->type != JSON_STRING || value->string.len == 0 ||
-	    value->string.len > API_NAME_MAX)
+	if (!text.len || text.len > API_NAME_MAX)
 		return false;
-	*out_text = value->string;
+	*out_text = text;
 	return true;
 }
 
@@ -319,20 +318,15 @@ static void write_own_members(const struct draft *draft, struct json_writer *wri
 {
 	if (draft->intent) {
 		json_put_text(writer, "payment_intent", draft->intent->id);
-		json_name(writer, "amount");
-		json_integer(writer, draft->amount);
-		json_put_text(writer, "currency", record_text(draft->source, "currency"));
+		json_put_integer(writer, "amount", draft->amount);
+		json_put_text(writer, "currency", json_member_str(draft->source, "currency"));
 	}
 	if (draft->resource->kind == KIND_ROLLBACK)
-		json_put_text(writer, "artifact", record_text(draft->source, "artifact"));
-	if (draft->version) {
-		json_name(writer, "version");
-		json_integer(writer, draft->version);
-	}
-	if (draft->has_fence) {
-		json_name(writer, "fence");
-		json_integer(writer, (int64_t)draft->fence);
-	}
+		json_put_text(writer, "artifact", json_member_str(draft->source, "artifact"));
+	if (draft->version)
+		json_put_integer(writer, "version", draft->version);
+	if (draft->has_fence)
+		json_put_integer(writer, "fence", (int64_t)draft->fence);
 }
 
 static void write_members(const struct api_work *work, const struct draft *draft, struct buf *out)
@@ -340,8 +334,7 @@ static void write_members(const struct api_work *work, const struct draft *draft
 	struct json_writer writer;
 
 	json_writer_init(&writer, out);
-	json_name(&writer, "id");
-	json_string(&writer, draft->id);
+	json_pair(&writer, "id", draft->id);
 	for (size_t i = 0; i < draft->wish->object.count; i++) {
 		const struct json_member *member = &draft->wish->object.members[i];
 
@@ -353,8 +346,7 @@ static void write_members(const struct api_work *work, const struct draft *draft
 		writer.needs_comma = true; /* the value was written past the writer */
 	}
 	write_own_members(draft, &writer);
-	json_name(&writer, time_name(draft));
-	json_time(&writer, work->request->wall_ms);
+	json_put_time(&writer, time_name(draft), work->request->wall_ms);
 }
 
 /* A record of the draft; NULL without memory. */

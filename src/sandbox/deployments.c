@@ -17,7 +17,7 @@ static struct record *make_environment(const struct world *world,
 				       const struct json_value *deployment, int64_t wall_ms)
 {
 	const struct json_value *fence = json_member(deployment, STR("fence"));
-	struct str name = record_text(deployment, "environment");
+	struct str name = json_member_str(deployment, "environment");
 	int64_t version = deployment_next_version(world, name), number;
 	struct record *record = NULL;
 	struct json_writer writer;
@@ -26,15 +26,12 @@ static struct record *make_environment(const struct world *world,
 	buf_init(&members, API_BODY_MAX);
 	json_writer_init(&writer, &members);
 	json_put_text(&writer, "name", name);
-	json_name(&writer, "version");
-	json_integer(&writer, version);
-	if (fence && json_number_to_i64(&fence->number, &number)) {
-		json_name(&writer, "fence");
-		json_integer(&writer, number);
-	}
-	json_put_text(&writer, "deployment", record_text(deployment, "id"));
-	json_put_text(&writer, "service", record_text(deployment, "service"));
-	json_put_text(&writer, "artifact", record_text(deployment, "artifact"));
+	json_put_integer(&writer, "version", version);
+	if (fence && json_number_to_i64(&fence->number, &number))
+		json_put_integer(&writer, "fence", number);
+	json_put_text(&writer, "deployment", json_member_str(deployment, "id"));
+	json_put_text(&writer, "service", json_member_str(deployment, "service"));
+	json_put_text(&writer, "artifact", json_member_str(deployment, "artifact"));
 	json_put_time(&writer, "updated", wall_ms);
 	if (!members.is_spoiled)
 		record = record_new(name, buf_str(&members), STR(""), STR(""));

@@ -140,25 +140,20 @@ void effects_write(const struct effects *effects, struct str only, struct json_w
 	uint64_t total = 0;
 
 	json_open_object(writer);
-	json_name(writer, "kinds");
-	json_open_object(writer);
+	json_put_object(writer, "kinds");
 	for (int kind = 0; kind < KIND_COUNT; kind++) {
 		if (kind >= KIND_ROLLBACK && !effects->of_kind[kind])
 			continue;
-		json_name(writer, kind_name((enum kind)kind));
-		json_integer(writer, (int64_t)effects->of_kind[kind]);
+		json_put_integer(writer, kind_name((enum kind)kind),
+				 (int64_t)effects->of_kind[kind]);
 		total += effects->of_kind[kind];
 	}
 	json_close_object(writer);
-	json_name(writer, "total");
-	json_integer(writer, (int64_t)total);
-	json_name(writer, "keys");
-	json_open_object(writer);
+	json_put_integer(writer, "total", (int64_t)total);
+	json_put_object(writer, "keys");
 	write_keys(effects, only, writer);
 	json_close_object(writer);
-	json_name(writer, "keys_forgotten");
-	json_integer(writer, (int64_t)effects->keys_forgotten);
-	json_name(writer, "resent");
-	json_integer(writer, (int64_t)effects->resent);
+	json_put_integer(writer, "keys_forgotten", (int64_t)effects->keys_forgotten);
+	json_put_integer(writer, "resent", (int64_t)effects->resent);
 	json_close_object(writer);
 }

@@ -247,24 +247,18 @@ void faults_write(const struct faults *faults, struct json_writer *writer)
 	struct list *link, *after;
 
 	json_open_object(writer);
-	json_name(writer, "faults");
-	json_open_array(writer);
+	json_put_array(writer, "faults");
 	list_for_each (link, after, &faults->queue) {
 		const struct fault *fault = list_entry(link, struct fault, link);
 
 		json_open_object(writer);
-		json_name(writer, "fault");
-		json_text(writer, fault->text);
-		json_name(writer, "times");
-		json_integer(writer, (int64_t)fault->times);
-		json_name(writer, "path");
-		json_text(writer, *fault->path ? fault->path : NULL);
-		json_name(writer, "method");
-		json_text(writer, *fault->method ? fault->method : NULL);
+		json_put_c_text(writer, "fault", fault->text);
+		json_put_integer(writer, "times", (int64_t)fault->times);
+		json_put_c_text(writer, "path", *fault->path ? fault->path : NULL);
+		json_put_c_text(writer, "method", *fault->method ? fault->method : NULL);
 		json_close_object(writer);
 	}
 	json_close_array(writer);
-	json_name(writer, "honour_keys");
-	json_boolean(writer, faults->honours_keys);
+	json_put_boolean(writer, "honour_keys", faults->honours_keys);
 	json_close_object(writer);
 }

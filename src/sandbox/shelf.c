@@ -92,13 +92,6 @@ const struct json_value *record_read(const struct record *record, struct arena *
 											    : NULL;
 }
 
-struct str record_text(const struct json_value *object, const char *name)
-{
-	const struct json_value *value = json_member(object, str_from(name));
-
-	return value && value->type == JSON_STRING ? value->string : STR("");
-}
-
 static struct record **place_of(struct shelf *shelf, uint64_t number)
 {
 	return &shelf->records[number % SHELF_RECORDS_MAX];

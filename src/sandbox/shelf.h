@@ -66,8 +66,6 @@ void record_free(struct record *record);
 /* Append the record as a JSON object; or parse that object into `mem` (NULL without memory). */
 void record_write(const struct record *record, struct buf *out);
 const struct json_value *record_read(const struct record *record, struct arena *mem);
-/* A string member of such an object; empty if it is missing or has another type. */
-struct str record_text(const struct json_value *object, const char *name);
 
 /* Take `record` in place of the one with the same id, if any. True: there was none. */
 bool shelf_put_named(struct shelf *shelf, struct record *record);

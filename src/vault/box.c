@@ -98,23 +98,12 @@ bool box_read(struct str text, struct box *out_box, const char **out_why)
 	return !*out_why;
 }
 
-static void write_hex(struct json_writer *json, const char *name, const uint8_t *bytes, size_t size)
-{
-	char hex[2 * VAULT_WRAPPED_SIZE];
-
-	hex_write(bytes, size, hex);
-	json_name(json, name);
-	json_string(json, str_of(hex, 2 * size));
-}
-
 static void write_master(struct json_writer *json, const struct box *box)
 {
-	json_name(json, "master");
-	json_open_object(json);
-	json_name(json, "kind");
-	json_text(json, box->has_passphrase ? "argon2id" : "raw");
+	json_put_object(json, "master");
+	json_put_c_text(json, "kind", box->has_passphrase ? "argon2id" : "raw");
 	if (box->has_passphrase) {
-		write_hex(json, "salt", box->salt, sizeof(box->salt));
+		json_put_hex(json, "salt", box->salt, sizeof(box->salt));
 		json_put_integer(json, "passes", box->passes);
 		json_put_integer(json, "memory_kib", box->memory_kib);
 	}
@@ -129,15 +118,14 @@ void box_write(const struct box *box, struct buf *out)
 	json_open_object(&json);
 	json_put_integer(&json, "version", 1);
 	write_master(&json, box);
-	json_name(&json, "keys");
-	json_open_array(&json);
+	json_put_array(&json, "keys");
 	for (size_t i = 0; i < box->count; i++) {
 		const struct box_key *key = &box->keys[i];
 
 		json_open_object(&json);
 		json_put_integer(&json, "number", key->number);
 		json_put_integer(&json, "made_ms", key->made_ms);
-		write_hex(&json, "wrapped", key->wrapped, sizeof(key->wrapped));
+		json_put_hex(&json, "wrapped", key->wrapped, sizeof(key->wrapped));
 		json_close_object(&json);
 	}
 	json_close_array(&json);

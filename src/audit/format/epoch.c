@@ -28,8 +28,7 @@ static int write_note(const char *member, struct str first_line, const struct ep
 	if (r == 0) {
 		json_writer_init(&json, out);
 		json_open_object(&json);
-		json_name(&json, member);
-		json_string(&json, buf_str(&note));
+		json_pair(&json, member, buf_str(&note));
 		json_close_object(&json);
 		r = buf_append(out, NULL, 0); /* what became of the whole */
 	}
@@ -125,18 +124,13 @@ void epoch_event_write(const char *event, uint32_t epoch, struct str by, struct 
 	buf_clear(text);
 	json_writer_init(&json, text);
 	json_open_object(&json);
-	json_name(&json, "events");
-	json_open_array(&json);
+	json_put_array(&json, "events");
 	json_text(&json, event);
 	json_close_array(&json);
-	json_name(&json, "subject");
-	json_text(&json, subject);
-	json_name(&json, "by");
-	json_string(&json, by.len ? by : STR("gate"));
-	if (why.len) {
-		json_name(&json, "reason");
-		json_string(&json, str_cut(why, EPOCH_REASON_MAX));
-	}
+	json_put_c_text(&json, "subject", subject);
+	json_pair(&json, "by", by.len ? by : STR("gate"));
+	if (why.len)
+		json_pair(&json, "reason", str_cut(why, EPOCH_REASON_MAX));
 	json_close_object(&json);
 }
 
@@ -149,22 +143,17 @@ void epoch_erasure_write(uint32_t epoch, const struct entry_key *key, const int6
 	buf_clear(text);
 	json_writer_init(&json, text);
 	json_open_object(&json);
-	json_name(&json, "events");
-	json_open_array(&json);
+	json_put_array(&json, "events");
 	json_text(&json, "key_erased");
 	json_close_array(&json);
-	json_name(&json, "erased_epoch");
-	json_integer(&json, epoch);
+	json_put_integer(&json, "erased_epoch", epoch);
 	if (key) {
 		hex_write(key->commitment.bytes, HASH_SIZE, hex);
-		json_name(&json, "commitment");
-		json_string(&json, str_of(hex, sizeof(hex)));
+		json_pair(&json, "commitment", str_of(hex, sizeof(hex)));
 	}
 	if (range) {
-		json_name(&json, "pruned_from");
-		json_integer(&json, range[0]);
-		json_name(&json, "pruned_to");
-		json_integer(&json, range[1]);
+		json_put_integer(&json, "pruned_from", range[0]);
+		json_put_integer(&json, "pruned_to", range[1]);
 	}
 	json_close_object(&json);
 }

@@ -7,8 +7,7 @@
 
 static void json_number_of(struct json_writer *json, const char *name, uint64_t value)
 {
-	json_name(json, name);
-	json_integer(json, (int64_t)value);
+	json_put_integer(json, name, (int64_t)value);
 }
 
 static void json_head(const struct verify_report *report, struct json_writer *json)
@@ -23,8 +22,7 @@ static void json_head(const struct verify_report *report, struct json_writer *js
 	checkpoint_hash_write(&report->head_root, root);
 	json_open_object(json);
 	json_number_of(json, "size", report->head_size);
-	json_name(json, "root");
-	json_text(json, root);
+	json_put_c_text(json, "root", root);
 	json_close_object(json);
 }
 
@@ -43,10 +41,8 @@ static void json_bad(const struct verify_report *report, struct json_writer *jso
 
 void verify_report_write(const struct verify_report *report, struct json_writer *json)
 {
-	json_name(json, "result");
-	json_text(json, verify_result_text(report->result));
-	json_name(json, "why");
-	json_text(json, report->why[0] ? report->why : NULL);
+	json_put_c_text(json, "result", verify_result_text(report->result));
+	json_put_c_text(json, "why", report->why[0] ? report->why : NULL);
 	json_number_of(json, "entries", report->entries);
 	json_number_of(json, "unsealed", report->unsealed);
 	json_head(report, json);

@@ -307,16 +307,13 @@ static void begin_next_epoch(struct walk *walk)
 	epoch->has_next = epoch->next_is_known = epoch->is_sealed = false;
 }
 
-static bool read_integer(const struct json_value *object, struct str name, uint64_t *out_number)
+static bool read_integer(const struct json_value *object, const char *name, uint64_t *out_number)
 {
-	const struct json_value *value = json_member(object, name);
-	int64_t number;
+	int64_t number = json_member_integer(object, name, -1);
 
-	if (!value || value->type != JSON_NUMBER || !json_number_to_i64(&value->number, &number) ||
-	    number < 0)
-		return false;
-	*out_number = (uint64_t)number;
-	return true;
+	if (number >= 0)
+		*out_number = (uint64_t)number;
+	return number >= 0;
 }
 
 /* It may allow that entries before it are gone. One that cannot be read allows nothing. */
@@ -328,9 +325,8 @@ static int meet_erased(struct walk *walk, const struct entry *entry)
 
 	walk->report->erased++;
 	if (json_read(entry->payload, &json_limits_default, &walk->mem, &object, &error) != 0 ||
-	    object->type != JSON_OBJECT ||
-	    !read_integer(object, STR("pruned_from"), &allowed.from) ||
-	    !read_integer(object, STR("pruned_to"), &allowed.to) || allowed.to > allowed.seq)
+	    object->type != JSON_OBJECT || !read_integer(object, "pruned_from", &allowed.from) ||
+	    !read_integer(object, "pruned_to", &allowed.to) || allowed.to > allowed.seq)
 		return 0;
 	return walk_note_gap(&walk->allowed, &walk->allowed_count, allowed);
 }
