@@ -62,8 +62,8 @@ QUICK_CLANG = CC=clang CC_LD=mold CFLAGS=-gline-tables-only
 SANITIZED = -Dbuildtype=plain -Db_lundef=false -Dwerror=true
 
 .PHONY: build run test test-slow test-interop lint check bench fuzz soak install docs format \
-	run-cluster test-failover test-failover-full bench-postgres bench-mcp bench-run \
-	bench-drill bench-fleet bench-outage bench-maintenance bench-declared \
+	run-cluster test-failover test-failover-full bench-goals bench-postgres bench-mcp \
+	bench-run bench-drill bench-fleet bench-outage bench-maintenance bench-declared \
 	release static bench-static bench-instructions bench-config test-release test-static \
 	deb test-packages test-kubernetes test-postgres build-tests build-sanitized \
 	test-systemd uninstall \
@@ -310,9 +310,14 @@ check-debian: ## build, run, test and package on a fresh Debian 13; needs root
 	@tools/setup debian
 	tools/check-debian build-debian $(STEPS)
 
-bench: build ## measure throughput and latency
+bench: build ## measure keyed writes beside nginx and a Node.js library; takes BASELINE
 	@tools/setup bench
-	bench/run
+	bench/run --binary $(BUILD)/counterfoil $(BASELINE:%=--baseline %)
+
+bench-goals: build ## check the speed goals beside BASELINE=PROGRAM (0.10.0); takes PARTS, STORES
+	@tools/setup bench
+	$(PYTHON) bench/goals.py --binary $(BUILD)/counterfoil \
+		$(BASELINE:%=--baseline %) $(STORES:%=--stores %) $(PARTS)
 
 bench-instructions: build ## count instructions per request; fails 3% over BASELINE=PROGRAM
 	@tools/setup bench
@@ -338,8 +343,7 @@ bench-declared: build ## measure a declared write; needs root; takes BASELINE, P
 
 bench-fleet: build ## measure the proxy listener beside mitmproxy and Squid; needs root
 	@tools/setup bench interceptors
-	PATH="$$PATH:/usr/sbin" $(PYTHON) bench/fleet.py --binary $(BUILD)/counterfoil \
-		--directory /var/tmp
+	$(PYTHON) bench/fleet.py --binary $(BUILD)/counterfoil
 
 bench-outage: build ## count the BullMQ jobs that finish after an API's outages; needs micromamba
 	@tools/setup bench
@@ -356,13 +360,14 @@ bench-drill: build ## measure what a case of drill -- COMMAND adds to the comman
 	@tools/setup test
 	$(PYTHON) bench/drill.py --binary $(BUILD)/counterfoil
 
-bench-postgres: build ## measure the PostgreSQL store beside SQLite
+bench-postgres: build ## measure writes, locks and searches on PostgreSQL; takes BASELINE
 	@tools/setup bench postgres
-	$(PYTHON) bench/postgres.py --binary $(BUILD)/counterfoil
+	$(PYTHON) bench/declared.py --binary $(BUILD)/counterfoil $(BASELINE:%=--baseline %) \
+		postgres locks search
 
 bench-static: build static ## measure the static program beside the Debian build
 	@tools/setup bench
-	PATH="$$PATH:/usr/sbin" $(PYTHON) bench/static.py --debian $(BUILD)/counterfoil \
+	$(PYTHON) bench/static.py --binary $(BUILD)/counterfoil \
 		--static build-release/$$(uname -m)/counterfoil
 
 check-fuzz: build-sanitized ## each parser under libFuzzer briefly, with a fixed seed; takes SAMPLE

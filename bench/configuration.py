@@ -6,6 +6,7 @@ Reports the least CPU time of the rounds. Exits 1 if the larger file takes more 
 
 import argparse
 import json
+import re
 import resource
 import signal
 import subprocess
@@ -51,8 +52,9 @@ def imported(count: int, program: Path, directory: Path) -> str:
     document = directory / "openapi.json"
     document.write_text(json.dumps({"openapi": "3.0.3", "servers": [{"url": URL}],
                                     "paths": {f"/things{i}/{{id}}": item for i in range(count)}}))
-    return subprocess.check_output([program, "config", "import-openapi", document, "--version", "2",
-                                    "--protect", "POST /* by ref"], text=True, stderr=subprocess.DEVNULL)
+    text = subprocess.check_output([program, "config", "import-openapi", document, "--protect", "POST /* by ref"],
+                                   text=True, stderr=subprocess.DEVNULL)
+    return re.sub(r"(?m)^data:.*\n", "", text)  # measure() gives a temporary directory
 
 
 def generate(shape: str, count: int, program: Path, directory: Path) -> str:
@@ -92,11 +94,6 @@ def reload(gateway: services.Service) -> None:
     sys.exit(f"the gateway did not reload:\n{gateway.log.read_text()[-2000:]}")
 
 
-def cpu_seconds(pid: int) -> float:
-    """Clock ticks would be too coarse for the smaller file."""
-    return sum(int(path.read_text().split()[0]) for path in Path(f"/proc/{pid}/task").glob("*/schedstat")) / 1e9
-
-
 def measure(shape: str, count: int, program: Path) -> tuple[float, float, float]:
     """CPU seconds of the check, the start and a reload."""
     with tempfile.TemporaryDirectory(prefix="counterfoil-bench-") as name:
@@ -108,9 +105,9 @@ def measure(shape: str, count: int, program: Path) -> tuple[float, float, float]
         check = check_seconds(program, file)
         try:
             gateway.start(admin, "/readyz", 200)
-            start = cpu_seconds(gateway.pids[0])
+            start = services.process_cpu_us(gateway.pids[0]) / 1e6
             reload(gateway)
-            return check, start, cpu_seconds(gateway.pids[0]) - start
+            return check, start, services.process_cpu_us(gateway.pids[0]) / 1e6 - start
         finally:
             gateway.stop()
 

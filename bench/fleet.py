@@ -17,11 +17,13 @@ import tempfile
 import time
 from collections.abc import Callable, Sequence
 
+import host
 import services
 from rounds import Sample, print_rounds, take_turns
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 CONNECTIONS, AGENTS = 64, 2000
+TUNNEL_FILES = 16 * AGENTS  # tunnels may use a sixteenth of the limit
 UNLIMITED = 10**9
 DEFERRED_WORK_S = 0.15
 # Two workers need /run/squid, and so root.
@@ -76,9 +78,9 @@ class Subject:
     def counters(self) -> Sample:
         if not isinstance(self.service, services.Gate):
             return {'cpu': self.service.cpu_us()}
-        return {'cpu': self.service.exact_cpu_us(), 'store_cpu': self.service.thread_cpu_us('store'),
-                'written': self.service.written_bytes(), 'read': self.service.disk_read_bytes(),
-                **self.more_counters()}
+        return {'cpu': services.process_cpu_us(self.service.pids[0]),
+                'store_cpu': self.service.thread_cpu_us('store'), 'written': self.service.written_bytes(),
+                'read': self.service.disk_read_bytes(), **self.more_counters()}
 
     def used_since(self, before: Sample, count: float) -> Sample:
         return {name: (value - before[name]) / count for name, value in self.counters().items()}
@@ -109,14 +111,16 @@ class Bench:
         folder = folder or pathlib.Path(tempfile.mkdtemp(dir=self.folder))
         service = services.Gate(name, folder, self.upstream, (binary or self.binary).resolve())
         self.stack.callback(service.stop, signal.SIGINT)
-        host, tunnel = ('unused.invalid', f', tunnel: ["{self.target}"]') if is_tunnel else (self.target, '')
+        # An upstream's address is always intercepted, so a tunnelling gateway declares an unused one.
+        address = services.free_address() if is_tunnel else self.upstream.tls_address
+        alias, tunnel = (address, f', tunnel: ["{self.target}"]') if is_tunnel else (self.target, '')
         listeners = (f'listen: 127.0.0.1:0\nproxy: {{listen: "{service.address}"{tunnel}}}' if workload.is_proxy else
                      f'listen: {service.address}\ntls: {{certificate: {self.certificate}, key: {self.key}}}')
         (folder / 'gate.yaml').write_text('\n'.join([
             'version: 2', listeners, f'admin: {service.admin}', f'data: {folder}/data', 'upstreams:',
-            f'  default: {{url: "https://{self.upstream.tls_address}", ca_file: {self.certificate},',
+            f'  default: {{url: "https://{address}", ca_file: {self.certificate},',
             # Like Squid's, its upstream connections stay open between rounds, and outlast a stalled worker.
-            f'            hosts: ["{host}"], idle_timeout: 1m, connect_timeout: 30s}}',
+            f'            hosts: ["{alias}"], idle_timeout: 1m, connect_timeout: 30s}}',
             'actions:', f'  payments: {{{workload.action}}}', f'  {more_actions}', settings]))
         service.start()
         subject = Subject(service, self.certificate, workload=workload)
@@ -187,8 +191,12 @@ class Bench:
         stop(subjects)
 
     def report_memory(self) -> None:
-        for subject in (self.mitmproxy(), self.squid(), self.gateway('proxy'),
-                        self.gateway('proxy.tunnel', is_tunnel=True)):
+        subjects = [self.mitmproxy(), self.squid(), self.gateway('proxy')]
+        if resource.getrlimit(resource.RLIMIT_NOFILE)[1] > TUNNEL_FILES:
+            subjects.append(self.gateway('proxy.tunnel', is_tunnel=True))
+        else:
+            print(f'proxy.tunnel: not measured; it needs a limit of over {TUNNEL_FILES} open files')
+        for subject in subjects:
             self.load(subject, AGENTS, 0)
             print(f'{subject.service.name}: {AGENTS} agents, all writing at once, in '
                   f'{subject.service.peak_kib() / 1024:.0f} MiB', flush=True)
@@ -206,15 +214,12 @@ def stop(subjects: Sequence[Subject]) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument('--binary', type=pathlib.Path, default=ROOT / 'build/counterfoil')
-    parser.add_argument('--directory', help='where the data directories go; it should be on a real disk')
+    parser.add_argument('--directory', type=pathlib.Path, default='/var/tmp', help='for the data; must be on a disk')
     parser.add_argument('--rounds', type=int, default=3)
     parser.add_argument('--seconds', type=float, default=5)
     options = parser.parse_args()
-    files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
-    resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
-    with contextlib.ExitStack() as stack:
-        folder = stack.enter_context(tempfile.TemporaryDirectory(prefix='counterfoil-bench-', dir=options.directory))
-        bench = Bench(options.binary.resolve(), pathlib.Path(folder).resolve(), stack)
+    with host.workspace(options.directory) as (folder, stack):
+        bench = Bench(options.binary.resolve(), folder, stack)
         bench.report_rates(options.rounds, options.seconds)
         bench.report_memory()
 

@@ -10,25 +10,36 @@ import shutil
 import subprocess
 import time
 import uuid
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from itertools import pairwise
 from pathlib import Path
 
 import fleet
+import host
 import services
 from fleet import Bench, Subject, by_name
 from multiply import multiply
-from rounds import Sample, print_rounds, take_turns
+from rounds import Rounds, Sample, print_rounds, take_turns
 from store_files import drop_from_cache, expire_oldest, read_into_cache
 
 REAL_WRITES = 10_000
 EXPLAINS = 5
 PURGE_TIMEOUT_S = 300
+REUSED_UPSTREAM = '127.0.0.1:28443'  # a stored business key contains its upstream's address
 INVOICE = 'invoice-1'
 KEYED = dataclasses.replace(fleet.KEYED, path='/payments/keyed')
 KEYED_ACTION = f'keyed: {{route: POST {KEYED.path}}}'
 COST = {'cpu': 'CPU µs', 'store_cpu': 'Store thread µs', 'written': 'Bytes written'}
 WRITES = {'rate': 'Writes/s', 'p99': 'p99 ms', **COST}
+
+
+def add_options(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument('--writes', type=host.positive, default=5000, help='in a round with a business key on SQLite')
+    parser.add_argument('--stores', type=Path, help='keep the full stores (2 GB) in this directory, for reuse that day')
+
+
+def upstream_address(options: argparse.Namespace) -> str:
+    return REUSED_UPSTREAM if options.stores else ''
 
 
 def run_job(bench: Bench, subject: Subject, invoice: str) -> None:
@@ -43,7 +54,7 @@ def run_job(bench: Bench, subject: Subject, invoice: str) -> None:
 
 def seed_store(bench: Bench, binary: Path, stores: Path, count: int) -> Path:
     """A data directory with `count` writes by that program. One from an earlier day would have begun to expire."""
-    version = subprocess.check_output([binary.resolve(), 'version'], text=True).split()[1]
+    version = '-'.join(word.strip('()') for word in host.version(binary).split()[1:])
     data = stores / f'{version}-{count}-{datetime.date.today()}'
     if not data.exists():
         seed = bench.gateway('seed', binary=binary)
@@ -66,6 +77,12 @@ def serve_copy(bench: Bench, name: str, binary: Path, seed: Path) -> Subject:
     return bench.gateway(name, binary=binary, folder=folder, more_actions=KEYED_ACTION)
 
 
+def serve_stores(bench: Bench, options: argparse.Namespace, count: int) -> dict[str, Subject]:
+    """Each program gets its own copy of one store, which the baseline wrote if there is one."""
+    seed = seed_store(bench, options.baseline or options.binary, options.stores or bench.folder, count)
+    return by_name([serve_copy(bench, name, binary, seed) for name, binary in host.programs(options).items()])
+
+
 def mean_cost(subject: Subject, times: int, action: Callable[[], object]) -> Sample:
     before, began = subject.counters(), time.monotonic()
     for _ in range(times):
@@ -75,23 +92,27 @@ def mean_cost(subject: Subject, times: int, action: Callable[[], object]) -> Sam
     return {'elapsed': elapsed_ms / times, **subject.used_since(before, times)}
 
 
+def measure_writes(bench: Bench, subjects: dict[str, Subject], options: argparse.Namespace,
+                   uncached: Sequence[str] = ()) -> Rounds:
+    """Before a round, a gateway's database is read into the page cache, or evicted if its name is in `uncached`."""
+    def prepare(name: str) -> None:
+        if isinstance(service := subjects[name].service, services.Gate):
+            (drop_from_cache if name in uncached else read_into_cache)(service.data)
+
+    for name in subjects:
+        if name not in uncached:
+            bench.load(subjects[name], writes=options.writes // 5)
+    # Rounds have a number of writes instead of a length, so that the stores stay equally full.
+    return take_turns({name: name for name in subjects}, options.rounds,
+                      lambda name: bench.load(subjects[name], writes=options.writes, when_warm=lambda: prepare(name)))
+
+
 def report_writes(bench: Bench, gateways: dict[str, Subject], squid: Subject, options: argparse.Namespace,
                   with_uncached: bool) -> None:
-    def write(turn: tuple[Subject, Callable[[Path], None] | None]) -> Sample:
-        subject, prepare = turn
-        # Rounds have a number of writes instead of a length, so that the stores stay equally full.
-        return bench.load(subject, writes=options.writes, when_warm=lambda: prepare and prepare(subject.gateway.data))
-
-    for subject in squid, *gateways.values():
-        bench.load(subject, writes=options.writes // 5)
-    turns: dict[str, tuple[Subject, Callable[[Path], None] | None]] = {'Squid': (squid, None)}
-    pairs = [('Counterfoil', other) for other in [*gateways, 'Squid'][1:]]
-    for name, subject in gateways.items():
-        turns[name] = subject, read_into_cache
-        if with_uncached:
-            turns[f'{name}, uncached'] = subject, drop_from_cache
-            pairs.append((f'{name}, uncached', name))
-    print_rounds({**WRITES, 'read': 'Bytes read from disk'}, take_turns(turns, options.rounds, write), pairs,
+    uncached = {f'{name}, uncached': subject for name, subject in gateways.items() if with_uncached}
+    pairs = [(host.CURRENT, other) for other in [*gateways, 'Squid'][1:]] + list(zip(uncached, gateways))
+    print_rounds({**WRITES, 'read': 'Bytes read from disk'},
+                 measure_writes(bench, {'Squid': squid, **gateways, **uncached}, options, list(uncached)), pairs,
                  'A declared write')
     for subject in gateways.values():
         read_into_cache(subject.gateway.data)
@@ -142,9 +163,7 @@ def report_size(bench: Bench, squid: Subject, options: argparse.Namespace, count
     def report(title: str, columns: dict[str, str], measure: Callable[[Subject], Sample]) -> None:
         print_rounds(columns, take_turns(gateways, options.rounds, measure), title=title)
 
-    seed = seed_store(bench, options.baseline or options.binary, options.stores or bench.folder, count)
-    programs = {'Counterfoil': options.binary, 'Baseline': options.baseline}
-    gateways = by_name([serve_copy(bench, name, binary, seed) for name, binary in programs.items() if binary])
+    gateways = serve_stores(bench, options, count)
     report_writes(bench, gateways, squid, options, with_uncached=count == max(options.stored))
     report('A keyed write', WRITES,
            lambda each: bench.load(dataclasses.replace(each, workload=KEYED), writes=options.writes))

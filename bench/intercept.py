@@ -120,11 +120,11 @@ def print_latencies(title: str, samples: dict[str, list[float]]) -> None:
 
 
 class Bench:
-    def __init__(self, binary: pathlib.Path, folder: pathlib.Path) -> None:
+    def __init__(self, binary: pathlib.Path, folder: pathlib.Path, text: str = FILE) -> None:
         self.binary, self.folder, self.api, self.peer = binary, folder, free_port(), free_port()
         self.env = {'PATH': os.environ['PATH'], 'HOME': str(folder), 'SSL_CERT_FILE': str(folder / 'cert.pem')}
         file = folder / 'counterfoil.yaml'
-        file.write_text(FILE.replace('URL', f'https://localhost:{self.api}'))
+        file.write_text(text.replace('URL', f'https://localhost:{self.api}'))
         self.rules = ['--config', str(file), '--host', 'localhost']
 
     @contextlib.contextmanager

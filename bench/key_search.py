@@ -1,8 +1,7 @@
-#!/usr/bin/python3
-"""Time an operator's search for the oldest business key on PostgreSQL, among 1,000 and 100,000 writes.
+"""The `search` part of bench/declared.py: an operator's search for the oldest business key on PostgreSQL.
 
-Each store has two real writes, and newer copies of the second's rows. The stores and programs take turns.
-Exits with 1 if the larger store takes more than twice as long.
+Each store has two real writes, and newer copies of the second's rows. Fails if the larger store takes more than twice
+as long.
 """
 import argparse
 import contextlib
@@ -10,17 +9,19 @@ import http.client
 import json
 import statistics
 import sys
-import tempfile
 import time
 from pathlib import Path
 
+import host
 import postgres
 import services
+from fleet import Bench
+from rounds import print_rounds, ratios, take_turns
 
 SIZES = 1_000, 100_000
 ROUNDS = 21
 RATIO_MAX = 2
-SEARCHES = {'`op list --business-key`': 'business_key', "The console's search": 'search'}
+SEARCHES = {'business_key': '`op list --business-key`, ms', 'search': "The console's search, ms"}
 FILE = '''version: 2
 accounts: {from: credential}
 undeclared: deny
@@ -36,11 +37,11 @@ MODELS = {'operation': 'counterfoil.operation', 'rule': 'counterfoil.rule',
 
 
 class Store:
-    def __init__(self, cleanup: contextlib.ExitStack, folder: Path, upstream: services.Upstream, binary: Path,
-                 size: int) -> None:
-        database = postgres.Database(cleanup, 'shared_buffers=128MB', 'fsync=off')
-        self.gate = services.Gate('gateway', folder, upstream, binary, database.settings, head=FILE)
-        cleanup.callback(self.gate.stop)
+    def __init__(self, bench: Bench, name: str, binary: Path, size: int) -> None:
+        database = postgres.Database(bench.stack, 'shared_buffers=128MB', 'fsync=off')
+        self.gate = services.Gate(name, bench.folder / f'{name} {size}', bench.upstream, binary, database.settings,
+                                  head=FILE)
+        bench.stack.callback(self.gate.stop)
         self.gate.start()
         self.pay('INV-7')
         self.pay('INV-8')
@@ -68,30 +69,12 @@ class Store:
         return 1000 * (time.monotonic() - began)
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument('--binary', type=Path, default=postgres.ROOT / 'build' / 'counterfoil')
-    parser.add_argument('--baseline', type=Path, help='another program to measure beside it')
-    options = parser.parse_args()
-    programs = {'This': options.binary} | ({'Baseline': options.baseline} if options.baseline else {})
-    is_met = True
-    with contextlib.ExitStack() as cleanup:
-        directory = Path(cleanup.enter_context(tempfile.TemporaryDirectory(prefix='counterfoil-bench-')))
-        upstream = services.Upstream(directory / 'upstream')
-        cleanup.callback(upstream.stop)
-        upstream.start()
-        stores = {(name, size): Store(cleanup, directory / f'{name}-{size}', upstream, binary.absolute(), size)
-                  for name, binary in programs.items() for size in SIZES}
-        print(f'| Search | Program | {SIZES[0]:,} writes, median ms | {SIZES[1]:,} writes | Ratio |')
-        print('| --- | --- | ---: | ---: | ---: |')
-        for title, parameter in SEARCHES.items():
-            rounds = [{key: store.search_ms(parameter) for key, store in stores.items()} for _ in range(ROUNDS)]
-            for name in programs:
-                small, large = (statistics.median(times[name, size] for times in rounds) for size in SIZES)
-                print(f'| {title} | {name} | {small:.1f} | {large:.1f} | {large / small:.2f} |')
-                is_met &= name != 'This' or large <= RATIO_MAX * small
-    return 0 if is_met else 1
-
-
-if __name__ == '__main__':
-    sys.exit(main())
+def report(bench: Bench, options: argparse.Namespace) -> None:
+    for name, binary in host.programs(options).items():
+        stores = {f'{size:,} writes': Store(bench, name, binary, size) for size in SIZES}
+        rounds = take_turns(stores, ROUNDS, lambda store: {search: store.search_ms(search) for search in SEARCHES})
+        small, large = stores
+        print_rounds(SEARCHES, rounds, [(large, small)], name)
+        worst = max(statistics.median(ratios(rounds[large], rounds[small], search)) for search in SEARCHES)
+        if name == host.CURRENT and worst > RATIO_MAX:
+            sys.exit(f'a search takes more than {RATIO_MAX} times as long in the larger store')

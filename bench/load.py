@@ -1,15 +1,12 @@
 """Load: wrk for a few seconds, and single requests of the same kind.
 
-A kind says what is sent: first writes, of which each carries a key of its own; such writes whose
-business and resource are their own, too (`rules`); or replays of keys that have been completed
-before. What they are compared with gets the very same requests.
+A kind says what is sent: first writes, of which each carries a key of its own, or replays of keys
+that have been completed before. Every proxy gets the same requests.
 """
 import http.client
 import json
 import os
 import pathlib
-import resource
-import socket
 import subprocess
 
 SCRIPT = pathlib.Path(__file__).with_name('load.lua')
@@ -29,23 +26,19 @@ def key_of(name, i):
 
 
 def wrk(address, connections, seconds, kind, name, keys=REPLAY_KEYS):
-    """Drive `address`; what wrk saw, and its own CPU."""
+    """Drive `address`; what wrk saw."""
     threads = max(1, min(connections, (os.cpu_count() or 1) // 2))
     path = '/slow/tickets' if kind == 'slow' else '/v1/tickets'
     command = ['wrk', '-t', str(threads), '-c', str(connections), '-d', f'{seconds}s',
                '--timeout', f'{TIMEOUT_S}s', '-s', str(SCRIPT), f'http://{address}{path}',
-               '--', 'replay' if kind in REPLAYS else kind, name, str(keys)]
-    before = resource.getrusage(resource.RUSAGE_CHILDREN)
+               '--', 'replay' if kind in REPLAYS else 'first', name, str(keys)]
     done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                           timeout=seconds + 3 * TIMEOUT_S, check=False)
-    after = resource.getrusage(resource.RUSAGE_CHILDREN)
     lines = [line for line in done.stdout.split('\n') if line.startswith('BENCH ')]
     if done.returncode != 0 or len(lines) != 1:
         raise RuntimeError(f'wrk failed:\n{done.stdout}')
     seen = json.loads(lines[0][len('BENCH '):])
     seen['threads'] = threads
-    seen['wrk_cpu_us'] = 1e6 * (after.ru_utime - before.ru_utime +
-                                after.ru_stime - before.ru_stime)
     return seen
 
 
@@ -71,32 +64,3 @@ def complete_keys(address, name):
         if status != 201:
             raise RuntimeError(f'{address} answered {status} to a first write')
     connection.close()
-
-
-def open_connections(address, name, count):
-    """`count` connections that have made a write each and stay open."""
-    connections = []
-    for i in range(count):
-        connection = http.client.HTTPConnection(address, timeout=TIMEOUT_S)
-        connections.append(connection)
-        status = post(connection, key_of(name, i))
-        if status != 201:
-            raise RuntimeError(f'{address} answered {status} to connection {i}')
-    return connections
-
-
-def are_open(connections):
-    """Whether the other side has closed none of them."""
-    for connection in connections:
-        sock = connection.sock
-        if sock is None:
-            return False
-        sock.setblocking(False)
-        try:
-            if sock.recv(1, socket.MSG_PEEK) == b'':
-                return False
-        except BlockingIOError:
-            pass
-        finally:
-            sock.settimeout(TIMEOUT_S)
-    return True

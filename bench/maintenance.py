@@ -90,14 +90,7 @@ class Site:
         if is_activated:
             gate.sockets = [self.stack.enter_context(socket.create_server(('127.0.0.1', n))) for n in (0, 0, port)]
             gate.env['LISTEN_FDNAMES'] = 'data:admin:proxy'
-        try:
-            gate.start()
-        except AssertionError:
-            if 'too many sockets' not in gate.tail():
-                raise
-            gate.sockets.pop().close()  # releases up to 0.7.0 open the proxy's port themselves
-            gate.env['LISTEN_FDNAMES'] = 'data:admin'
-            gate.start()
+        gate.start()
         return Proxy(gate, settings)
 
     def add_balancer(self, gateways: list[Any]) -> int:

@@ -53,7 +53,7 @@ def main() -> int:
         for path in options.documents or [generate(Path(directory, f'generated{suffix}')) for suffix in PARSERS]:
             print(f'{path.name}, {path.stat().st_size / 1e6:.1f} MB')
             is_met &= measure('import', options.binary.resolve(), 'config', 'import-openapi', path,
-                              '--version', '2', '--protect', 'POST /* per content')
+                              '--protect', 'POST /* per content')
             measure('Python, parse', sys.executable, '-c', PARSERS.get(path.suffix, PARSERS['.yaml']), path)
     print(f'Target of {SECONDS_MAX} s and {MIB_MAX} MiB: {"met" if is_met else "MISSED"}')
     return 0 if is_met else 1

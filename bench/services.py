@@ -41,9 +41,12 @@ def get(address, path, headers=None):
         connection.close()
 
 
-def named(name, scheme):
-    """A proxy's name in the results."""
-    return f'{name}, https' if scheme == 'https' else name
+def process_cpu_us(pid: int) -> float:
+    """From the process's CPU clock, because the ticks in /proc are too coarse for a few requests."""
+    clock = ctypes.c_int()
+    if error := ctypes.CDLL(None).clock_getcpuclockid(pid, ctypes.byref(clock)):
+        raise OSError(error, os.strerror(error))
+    return time.clock_gettime_ns(clock.value) / 1000
 
 
 def family(pid):
@@ -275,16 +278,17 @@ class Proxy(Nginx):
     """The baseline: a reverse proxy with upstream keep-alive."""
 
     def __init__(self, folder, upstream, scheme='http'):
-        super().__init__(named('nginx', scheme), folder)
+        super().__init__('nginx', folder)
+        self.scheme = scheme
         self.configure(KEEPALIVE_PROXY.format(address=self.address, upstream=upstream.address_for(scheme),
                                               scheme=scheme, certificate=upstream.certificate,
                                               status=STATUS))
 
-    def wait_until_idle(self, held=0):
+    def wait_until_idle(self):
         """Until it is done with requests whose client left when its time was up."""
         for _ in range(IDLE_TRIES):
             clients, busy, _ = self.status()
-            if clients <= 1 + held and busy <= 1:
+            if clients <= 1 and busy <= 1:
                 return
             time.sleep(IDLE_S)
         raise RuntimeError('nginx is still busy long after the load')
@@ -308,7 +312,8 @@ class NodePeer(Service):
     SOURCE = pathlib.Path(__file__).with_name('peer')
 
     def __init__(self, folder, upstream, scheme='http'):
-        super().__init__(named('node', scheme), folder, [])
+        super().__init__('Node peer', folder, [])
+        self.scheme = scheme
         self.environment = {'NODE_EXTRA_CA_CERTS': str(upstream.certificate)}
         folder.mkdir()
         self.redis = Service('redis', folder, [])
@@ -331,34 +336,13 @@ class NodePeer(Service):
         super().stop(how)
         self.redis.stop(how)
 
-    def wait_until_idle(self, held=0):
+    def wait_until_idle(self):
         for _ in range(IDLE_TRIES):
             before = self.cpu_us()
             time.sleep(2 * IDLE_S)
             if self.cpu_us() == before:
                 return
         raise RuntimeError('the Node peer is still busy long after the load')
-
-
-# The writes of load.lua's kind `rules`: each of them finds its business and its lock free.
-RULES = '''
-actions:
-  tickets.create:
-    route: POST /v1/tickets
-    fields:
-      project: {type: string, required: true}
-      title: {type: string, required: true, max_length: 200}
-      priority: {type: string, enum: [low, normal, high], default: normal}
-      reporter: {type: string}
-      labels: {type: array, items: {type: string}}
-      source_event_id: {type: string, required: true}
-      valve: {type: string, required: true}
-      estimate: {type: money, currency: currency, unit: major, required: true}
-      currency: {type: string, required: true}
-      urgent: {type: boolean}
-    unique: {by: [project, source_event_id], for: 30d}
-    lock: {on: [valve]}
-'''
 
 
 # What `serve` needs to protect every write that has an idempotency key, for clients without API keys.
@@ -372,6 +356,7 @@ class Gate(Service):
                  head=KEYED):
         super().__init__(name, folder, [str(binary), 'serve', '--config', f'{folder}/gate.yaml'])
         folder.mkdir(exist_ok=True)
+        self.scheme = scheme
         self.admin = free_address()
         self.data = folder / 'data'
         self.start_seconds = 0.0
@@ -386,13 +371,6 @@ class Gate(Service):
         self.start_seconds = super().start(self.admin, '/readyz', 200)
         return self.start_seconds
 
-    def exact_cpu_us(self) -> float:
-        """From the process's CPU clock, because the ticks in /proc are too coarse for a few requests."""
-        clock = ctypes.c_int()
-        if error := ctypes.CDLL(None).clock_getcpuclockid(self.pids[0], ctypes.byref(clock)):
-            raise OSError(error, os.strerror(error))
-        return time.clock_gettime_ns(clock.value) / 1000
-
     def metrics(self):
         """Counters by name, labels included."""
         token = (self.folder / 'data' / 'admin-token').read_text().strip()
@@ -400,11 +378,11 @@ class Gate(Service):
         return {found.group(1): float(found.group(2))
                 for found in re.finditer(r'^counterfoil_(\S+) (\S+)$', text, re.MULTILINE)}
 
-    def wait_until_idle(self, held=0):
+    def wait_until_idle(self):
         """As for nginx; the metrics then."""
         for _ in range(IDLE_TRIES):
             metrics = self.metrics()
-            if metrics['requests_open'] == 0 and metrics['connections_open'] <= held:
+            if metrics['requests_open'] == 0 and metrics['connections_open'] == 0:
                 return metrics
             time.sleep(IDLE_S)
         raise RuntimeError(f'{self.name} is still busy long after the load')

@@ -127,5 +127,3 @@ executable('test_store_postgres', 'postgres/test_postgres.c', dependencies: stor
 # Run by tests/cluster.
 executable('later_release', 'postgres/later_release.c',
   dependencies: [counterfoil_dep, quick_build])
-
-executable('bench_store', 'bench_store.c', dependencies: counterfoil_dep)

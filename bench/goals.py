@@ -1,0 +1,149 @@
+"""Measures the product's speed goals, beside release 0.10.0 with the same files. Use `make bench-goals`.
+
+The parts are:
+
+    keyed    writes with only an idempotency key, and their replays, over HTTP beside the Node peer
+    stored   writes with a business key, through the proxy listener, with many writes stored
+    file     a warm `run -- true` with a large unchanged file
+    roots    a warm `run -- true` with and without CA variables
+
+Prints one Markdown table of medians. In parentheses is the median of each round's ratio to what the target names.
+Exits with 1 if a goal is missed.
+"""
+import argparse
+import contextlib
+import dataclasses
+import statistics
+import sys
+from pathlib import Path
+
+import full_store
+import host
+import keyed
+import warm_run
+from fleet import Bench
+from host import BASELINE, CURRENT
+from rounds import Rounds, figure, print_row, ratios, take_turns
+
+PEER = 'Node peer'
+ACTIONS = 1000
+
+Results = dict[str, Rounds]  # by workload
+
+
+@dataclasses.dataclass(frozen=True)
+class Goal:
+    title: str
+    workload: str
+    column: str
+    relation: str = ''  # without one, the row is only there for comparison
+    bound: float = 0
+    reference: str = ''  # another subject of the workload, or the same subject in another workload
+
+
+GOALS = [
+    Goal('CPU for a write with an idempotency key, µs', 'first 64', 'cpu', '≤', 0.85, BASELINE),
+    Goal('CPU for a write with a business key, {stored:,} stored, µs', 'stored', 'cpu', '≤', 0.9, BASELINE),
+    Goal('Keyed writes a second, 64 connections', 'first 64', 'rate', '≥', 1.6, PEER),
+    Goal('Keyed writes a second, 256 connections', 'first 256', 'rate', '≥', 2, PEER),
+    Goal('p99 of replays, 256 connections, ms', 'replay 256', 'p99', '≤', 1, PEER),
+    Goal(f"Gateway's CPU for a warm `run -- true`, {ACTIONS:,} actions, ms", 'file', 'gateway', '≤', 0.1, BASELINE),
+    Goal('All CPU for a warm `run -- true`, no CA variables, ms', 'No variables', 'total'),
+    Goal('The same with `SSL_CERT_FILE`, ms', 'One variable', 'total', '≤', 1.2, 'No variables'),
+    Goal('The same with five CA variables, ms', 'Five variables', 'total', '≤', 1.2, 'No variables'),
+]
+
+
+def measure_keyed(folder: Path, stack: contextlib.ExitStack, options: argparse.Namespace) -> Results:
+    bench = keyed.Bench(folder, stack, options.rounds, options.seconds)
+    proxies: list[keyed.Proxy] = [*bench.gateways(host.programs(options)), bench.node()]
+    bench.warm_up(proxies)
+    return {f'{kind} {connections}': bench.compare(proxies, kind, connections)
+            for kind, connections in (('first', 64), ('first', 256), ('replay', 256))}
+
+
+def measure_stored(folder: Path, stack: contextlib.ExitStack, options: argparse.Namespace) -> Results:
+    bench = Bench(options.binary, folder, stack, full_store.upstream_address(options))
+    gateways = full_store.serve_stores(bench, options, options.stored)
+    return {'stored': full_store.measure_writes(bench, gateways, options)}
+
+
+def measure_runs(folder: Path, stack: contextlib.ExitStack, options: argparse.Namespace, actions: int,
+                 environments: dict[str, dict[str, str]]) -> Results:
+    runs = {f'{workload}/{name}': warm_run.WarmRun(binary, folder, stack, actions, variables)
+            for workload, variables in environments.items() for name, binary in host.programs(options).items()}
+    rounds = take_turns(runs, options.rounds, lambda run: run.measure(options.runs))
+    return {workload: {name: rounds[f'{workload}/{name}'] for name in host.programs(options)}
+            for workload in environments}
+
+
+def measure_file(folder: Path, stack: contextlib.ExitStack, options: argparse.Namespace) -> Results:
+    return measure_runs(folder, stack, options, ACTIONS, {'file': {}})
+
+
+def measure_roots(folder: Path, stack: contextlib.ExitStack, options: argparse.Namespace) -> Results:
+    variables = warm_run.ca_variables(folder)
+    return measure_runs(folder, stack, options, 1, {
+        'No variables': {}, 'One variable': {'SSL_CERT_FILE': variables['SSL_CERT_FILE']}, 'Five variables': variables})
+
+
+PARTS = {'keyed': measure_keyed, 'stored': measure_stored, 'file': measure_file, 'roots': measure_roots}
+
+
+def ratio(goal: Goal, results: Results, subject: str) -> float | None:
+    rounds = results[goal.workload]
+    reference = results[goal.reference][subject] if goal.reference in results else rounds.get(goal.reference)
+    if not reference or subject == goal.reference:
+        return None
+    return statistics.median(ratios(rounds[subject], reference, goal.column))
+
+
+def cell(goal: Goal, results: Results, subject: str) -> str:
+    if subject not in results[goal.workload]:
+        return ''
+    median = figure([sample[goal.column] for sample in results[goal.workload][subject]])
+    value = None if subject == PEER else ratio(goal, results, subject)
+    return median if value is None else f'{median} ({value:.2f})'
+
+
+def verdict(goal: Goal, results: Results) -> str:
+    value = ratio(goal, results, CURRENT)
+    if value is None:
+        return 'needs a baseline' if goal.relation else ''
+    return 'met' if (value <= goal.bound if goal.relation == '≤' else value >= goal.bound) else 'missed'
+
+
+def report(results: Results, stored: int) -> bool:
+    """False if a goal was missed."""
+    goals = [goal for goal in GOALS if goal.workload in results]
+    subjects = BASELINE, CURRENT, PEER
+    print_row('Measure', [*subjects, 'Target', 'Result'])
+    print_row('---', ['---:'] * len(subjects) + ['---'] * 2)
+    for goal in goals:
+        target = f'{goal.relation} {goal.bound:g} × {goal.reference}' if goal.relation else ''
+        print_row(goal.title.format(stored=stored),
+                  [*(cell(goal, results, subject) for subject in subjects), target, verdict(goal, results)])
+    return all(verdict(goal, results) != 'missed' for goal in goals)
+
+
+def main() -> int:
+    parser = host.parser(__doc__, rounds=5)
+    parser.add_argument('parts', nargs='*', default=list(PARTS), help='(default: all)')
+    parser.add_argument('--seconds', type=host.positive, default=3, help='of a round of keyed')
+    parser.add_argument('--runs', type=host.positive, default=10, help='in a round of file or roots')
+    parser.add_argument('--stored', type=host.positive, default=1_000_000, help='the store size of stored')
+    full_store.add_options(parser)
+    options = parser.parse_args()
+    if not set(options.parts) <= set(PARTS):
+        parser.error(f'the parts are {", ".join(PARTS)}')
+    results: Results = {}
+    for part in options.parts:
+        print(f'Measuring {part}', file=sys.stderr)
+        with host.workspace(options.directory) as (folder, stack):
+            results |= PARTS[part](folder, stack, options)
+    print(host.describe(options.directory, host.programs(options)))
+    return 0 if report(results, options.stored) else 1
+
+
+if __name__ == '__main__':
+    sys.exit(main())
