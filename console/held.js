@@ -10,7 +10,9 @@ export const isPossibleRepeat = (attempt) => attempt.held && attempt.outcome !==
 
 export const isAllowed = (operation, attempt) => operation.repeat_allowed?.at >= attempt.at;
 
-function heldRequests(requests, context) {
+function heldRequests(requests, attempt, context) {
+	if (attempt.problem === 'possible-repeat')
+		return h('p', {class: 'hint'}, 'An identical call was refused once, and not sent. Calling again sends it.');
 	if (!requests.length) {
 		return h('p', {class: 'hint'}, context.may('operate') ?
 			'The request is not available: previews are turned off, it belongs to another account, or newer requests have replaced it.' : 'Only operators can see the request.');
@@ -34,7 +36,7 @@ export function heldCard(operation, context, response, run) {
 	return h('article', {class: 'card held-write', 'data-operation': operation.id},
 		h('header', {class: 'card-head'}, h('h2', {class: 'summary'}, 'Refused as a possible repeat'), isAllowed(operation, last) ? badge('Allowed', 'good') : null),
 		h('div', {class: 'columns'},
-			h('section', {class: 'contents'}, h('h3', null, 'Refused request'), heldRequests(requests, context)),
+			h('section', {class: 'contents'}, h('h3', null, 'Refused request'), heldRequests(requests, last, context)),
 			h('div', {class: 'contents'}, storedResponse(operation, context, response, 'h3', 'Earlier result') ?? h('h3', null, 'Earlier write'),
 				h('p', {class: 'hint'}, state(operation.state), ' ', said(operation.reference), ' ', operationLink(operation.id)))),
 		isAllowed(operation, last) ? h('div', {class: 'card-actions'}, permission(operation.repeat_allowed)) : null);

@@ -5,8 +5,11 @@
  * A form takes its card, which has `operation`, close() and done(text).
  */
 import {h, field, replace} from './dom.js';
+import {post} from './api.js';
 import {isResolvableJob, isSentIfNotExecuted, responseInput} from './operations.js';
 import {responseCheck} from './response_check.js';
+
+const UNCOMPARED = 'There was no earlier response to compare this result with, so the client may expect other fields. To replace it later, run:';
 
 function checkbox(name, label, checked) {
 	const input = h('input', {type: 'checkbox', name, checked});
@@ -78,16 +81,24 @@ export function executedForm(card) {
 
 /* For a hit of a search at attempt `epoch`. Only `preview` is shown, because `response` is not masked. */
 export function foundForm(card, {response, difference}, preview, epoch) {
+	const {id} = card.operation, notice = h('div', {role: 'status'});
+	let caveat = '';
+
+	/* Submitting repeats this check, and shows its errors. */
+	post(`/api/operations/${encodeURIComponent(id)}/resolve`, {happened: true, response, why: 'dry run', dry_run: true}).then(({uncompared}) => {
+		caveat = uncompared ? ` ${UNCOMPARED} counterfoil op resolve ${id} --happened --response FILE --why REASON` : '';
+		replace(notice, caveat ? h('p', {class: 'notice'}, caveat) : null);
+	}, () => {});
 	return answerForm(card, {
 		label: 'Mark as executed',
 		style: 'primary',
 		evidence: 'A search of the upstream found it.',
 		epoch,
 		difference,
-		controls: [preview, h('div', {class: 'buttons'}, h('button', {type: 'button', onclick: () => card.ask(() => executedForm(card))}, 'Type the response instead…'))],
+		controls: [preview, notice, h('div', {class: 'buttons'}, h('button', {type: 'button', onclick: () => card.ask(() => executedForm(card))}, 'Type the response instead…'))],
 		values: () => ({happened: true, response}),
 		effect: () => 'The write is never sent again. The client’s retry gets this result as it is.',
-		outcome: afterExecuted,
+		outcome: (resolved) => afterExecuted(resolved) + caveat,
 	});
 }
 

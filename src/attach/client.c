@@ -215,6 +215,8 @@ static enum attach_status connect_or_start(struct attach_client *attach, int dir
 	unsigned starts = 0;
 
 	while (!upgrade_try_attach(&upgrade)) {
+		bool is_ready = false;
+
 		if (start_wait_is_over(&wait))
 			return failed(attach,
 				      "the process that locked the directory does not "
@@ -231,15 +233,16 @@ static enum attach_status connect_or_start(struct attach_client *attach, int dir
 				attach->notify("waiting up to 15 seconds for the data directory's "
 					       "last gateway, which ran in another sandbox");
 			/* Another gateway may have won the directory; that one will do. */
-			if (start_gateway(attach, directory, turn, &wait, starts == STARTS_MAX) !=
-				    ATTACH_OK &&
-			    starts == STARTS_MAX)
+			is_ready = start_gateway(attach, directory, turn, &wait,
+						 starts == STARTS_MAX) == ATTACH_OK;
+			if (!is_ready && starts == STARTS_MAX)
 				return attach->reply.status;
 			upgrade.has_started = true;
 		}
 		if (!upgrade.has_retired || upgrade.has_started)
 			flock(turn, LOCK_UN);
-		usleep(RETRY_US);
+		if (!is_ready)
+			usleep(RETRY_US);
 	}
 	return attach->reply.status;
 }

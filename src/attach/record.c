@@ -144,9 +144,7 @@ static void save_document(const struct run_record *run, const struct store_admin
 
 	if (!update)
 		return;
-	buf_init(&out, STORE_DOCUMENT_VALUE_MAX);
-	json_writer_init(&json, &out);
-	json_open_object(&json);
+	json_begin_object(&json, &out, STORE_DOCUMENT_VALUE_MAX);
 	if (run->name.len)
 		write_remote(&json, run);
 	json_pair(&json, "client", run->client);
@@ -161,15 +159,11 @@ static void save_document(const struct run_record *run, const struct store_admin
 	if (ended_ms)
 		json_put_time(&json, "ended", ended_ms);
 	if (run->write_count) {
-		json_name(&json, "write_count");
-		json_integer(&json, run->write_count);
-		json_name(&json, "replay_count");
-		json_integer(&json, run->replay_count);
+		json_put_integer(&json, "write_count", run->write_count);
+		json_put_integer(&json, "replay_count", run->replay_count);
 	}
-	if (run->has_jobs) {
-		json_name(&json, "has_jobs");
-		json_boolean(&json, true);
-	}
+	if (run->has_jobs)
+		json_put_boolean(&json, "has_jobs", true);
 	if (run->report.len) {
 		json_name(&json, "attention");
 		json_raw(&json, buf_str(&run->report));
@@ -310,8 +304,7 @@ void run_record_identify_gateway(struct gate *gate, const char *data)
 	if (gate->peers) /* it has the id of its lease */
 		return;
 	gethostname(host, HOST_NAME_MAX);
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, str_from(host));
+	hasher = hasher_of(str_from(host));
 	hasher_add_part(&hasher, str_from(data));
 	hasher_end(&hasher, &place);
 	hex_write(place.bytes, 8, gate->id);

@@ -39,33 +39,29 @@ static struct str server_to_add(const struct attach_hello *hello)
 	return hello->approve_patterns[0] ? str_from(hello->name) : STR("");
 }
 
+static bool has_edits(const struct gate *gate)
+{
+	return gate->refused_reload.at_ms ||
+	       !settings_are_current(gate_settings(gate), gate->config_file);
+}
+
 /* Reloads `serve` if the command needs that. NULL, or why it cannot take the command. */
 static const char *prepare_serve(struct gate *gate, const struct attach_hello *hello)
 {
 	struct str server = server_to_add(hello);
-	bool wants_reload = hello->config[0] || hello->purpose == ATTACH_RUN;
+	bool wants_reload;
 
 	if (hello->config[0] && !runs_with(gate, hello->config))
 		return "was not started with this configuration file; omit --config to use its own";
 	if (!gate->config_file)
 		return "has no file that could declare writes; restart it with --config";
-	if (server.len && !settings_mcp_server(gate_settings(gate), server))
-		wants_reload = true;
+	wants_reload = (server.len && !settings_mcp_server(gate_settings(gate), server)) ||
+		       ((hello->config[0] || hello->purpose == ATTACH_RUN) && has_edits(gate));
 	if (wants_reload && !gate_reload_with_server(gate, server))
 		return "cannot reload its configuration (see its log); correct the file";
 	if (hello->upstream[0] && !has_upstream(gate_settings(gate), hello->upstream))
 		return "was not started with this --upstream; give its URL";
 	return NULL;
-}
-
-/* Each start applies the edits of its file to the other commands that use it. */
-static void prepare_background(struct gate *gate, const struct attach_hello *hello)
-{
-	if (!hello->config[0])
-		return;
-	projects_reload(gate, hello->config);
-	if (runs_with(gate, hello->config))
-		gate_reload(gate);
 }
 
 /* An idle background gateway makes way, and the command starts one with its own settings. */
@@ -157,7 +153,8 @@ bool attach_settings_open(struct attach_listener *listener, struct attach_guest 
 				 "mcp needs --config, because only a file declares writes");
 		return false;
 	}
-	prepare_background(listener->gate, hello);
+	if (source.file && runs_with(listener->gate, source.file) && has_edits(listener->gate))
+		gate_reload(listener->gate);
 	return open_project(listener, guest, &source, reply);
 }
 

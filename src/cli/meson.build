@@ -38,10 +38,3 @@ counterfoil = executable('counterfoil', files('main.c'), commit_h, sanitizer_sup
 
 # Used by docs/man while building; not installed.
 manual_writer = executable('manual', files('manual.c'), dependencies: counterfoil_dep)
-
-# What audit log and sealing cost is measured beside this; for nothing else, and not installed.
-if get_option('bench_unprotected')
-  executable('counterfoil-unprotected', files('main.c', '../store/protection_off.c'), commit_h,
-    c_args: '-DCOUNTERFOIL_VERSION="' + meson.project_version() + '-unprotected"',
-    dependencies: cli_dep)
-endif

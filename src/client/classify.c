@@ -89,13 +89,6 @@ static int64_t read_after(struct str headers)
 	return after < 0 ? 0 : after > AFTER_MAX_S ? AFTER_MAX_S : after;
 }
 
-struct str answer_text(const struct json_value *json, struct str pointer)
-{
-	const struct json_value *value = json_at(json, pointer);
-
-	return value && value->type == JSON_STRING ? value->string : STR("");
-}
-
 /* A problem, or what a 202 says of its operation; they have the same members. */
 static void read_problem(struct str body, struct arena *mem, struct answer_facts *facts)
 {
@@ -107,17 +100,17 @@ static void read_problem(struct str body, struct arena *mem, struct answer_facts
 	if (body.len > FACTS_BODY_MAX ||
 	    json_read(body, &json_limits_default, mem, &json, &error) != 0)
 		return;
-	type = answer_text(json, STR("/type"));
+	type = json_str_at(json, STR("/type"));
 	/* With the status of a success it contradicts itself. */
 	facts->is_problem = facts->status >= 400 && str_starts_with(type, problem_prefix);
 	facts->slug = facts->is_problem ? str_from_index(type, problem_prefix.len) : STR("");
 	if (!facts->is_problem &&
 	    !(answer_is_gate(facts) && facts->status == 202 && is_pending(facts->outcome)))
 		return; /* the upstream's own body */
-	facts->detail = answer_text(json, STR("/detail"));
+	facts->detail = json_str_at(json, STR("/detail"));
 	if (!facts->detail.len)
-		facts->detail = answer_text(json, STR("/title"));
-	facts->advice = answer_text(json, STR("/retry/advice"));
+		facts->detail = json_str_at(json, STR("/title"));
+	facts->advice = json_str_at(json, STR("/retry/advice"));
 	after = json_at(json, STR("/retry/after"));
 	if (after && after->type == JSON_NUMBER)
 		json_number_to_i64(&after->number, &facts->after_s);

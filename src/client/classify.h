@@ -51,9 +51,6 @@ void answer_facts_read(int status, struct str headers, struct str body, struct a
 /* Seconds that were asked for, within what anybody may ask for: a day. */
 int64_t answer_after(int64_t after_s);
 
-/* The text at a pointer of what a gate said; empty where there is none. */
-struct str answer_text(const struct json_value *json, struct str pointer);
-
 /* Did a gate say this? */
 bool answer_is_gate(const struct answer_facts *facts);
 

@@ -245,10 +245,7 @@ static int begin(struct delivery *delivery)
 
 static bool is_visible(struct str text)
 {
-	for (size_t i = 0; i < text.len; i++)
-		if (text.at[i] < ' ' || text.at[i] > '~')
-			return false;
-	return text.len > 0;
+	return text.len && str_is_within(text, ' ', '~');
 }
 
 static void add_header(struct buf *out, const char *name, struct str value)

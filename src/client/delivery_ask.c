@@ -326,8 +326,8 @@ static int learn_end(struct delivery *delivery, struct lesson *lesson, bool has_
  */
 static bool is_of_the_step(const struct delivery *delivery, const struct json_value *operation)
 {
-	struct str method = answer_text(operation, STR("/method"));
-	struct str path = answer_text(operation, STR("/path"));
+	struct str method = json_str_at(operation, STR("/method"));
+	struct str path = json_str_at(operation, STR("/path"));
 	const struct step *step = &delivery->entry.step;
 	struct str own = str_from_index(step->url, url_origin(step->url).len);
 
@@ -348,15 +348,15 @@ static bool is_to_be_sent(const struct lesson *lesson)
 static int learn_operation(struct delivery *delivery, const struct json_value *operation)
 {
 	const struct json_value *after = json_at(operation, STR("/retry/after"));
-	struct str state = answer_text(operation, STR("/state"));
+	struct str state = json_str_at(operation, STR("/state"));
 	struct lesson lesson = {
 		.meaning = MEANS_OPEN,
 		.what = "asked",
 		.source = "status",
 		.outcome = state,
-		.operation = answer_text(operation, STR("/id")),
-		.advice = answer_text(operation, STR("/retry/advice")),
-		.reason = answer_text(operation, STR("/reason")),
+		.operation = json_str_at(operation, STR("/id")),
+		.advice = json_str_at(operation, STR("/retry/advice")),
+		.reason = json_str_at(operation, STR("/reason")),
 		.is_gate = true,
 		.goes_on = true,
 	};

@@ -2,7 +2,7 @@
  * The journal: which token stands for which step, on disk before the first byte is sent.
  *
  * One SQLite file that every program of one user shares, whatever language it is written in;
- * docs/internals/journal.md has its format. An entry is what is remembered of one token: what was
+ * docs/internals/formats.md has its format. An entry is what is remembered of one token: what was
  * sent under it, who is at it, what is known of its end.
  *
  * Always true: a token is committed before anybody is told it; an entry has one owner at most that

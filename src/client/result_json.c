@@ -24,13 +24,11 @@ void result_json_write(struct json_writer *json, const struct delivery_result *r
 	result_json_step(json, &result->step);
 	json_put_text(json, "state", str_from(entry_state_text(result->state)));
 	result_json_answer(json, &result->answer);
-	json_name(json, "gate");
-	json_boolean(json, result->is_gate);
+	json_put_boolean(json, "gate", result->is_gate);
 	json_put_integer(json, "attempts", result->attempts);
 	json_put_text(json, "source", str_from(result->source));
 	if (result->is_local) {
-		json_name(json, "local");
-		json_boolean(json, true);
+		json_put_boolean(json, "local", true);
 		json_put_text(json, "difference", result->difference);
 	}
 	result_json_retry(json, result->advice, result->after_s);
@@ -40,8 +38,7 @@ void result_json_write(struct json_writer *json, const struct delivery_result *r
 
 void result_json_retry(struct json_writer *json, struct str advice, int64_t after_s)
 {
-	json_name(json, "retry");
-	json_open_object(json);
+	json_put_object(json, "retry");
 	json_put_text(json, "advice", advice);
 	json_put_integer(json, "after", after_s);
 	json_close_object(json);
@@ -93,8 +90,7 @@ static void write_headers(struct json_writer *json, struct str headers)
 {
 	struct str rest = headers, name, value, earlier, same, ignored;
 
-	json_name(json, "headers");
-	json_open_object(json);
+	json_put_object(json, "headers");
 	while (next_header(&rest, STR(""), &name, &value)) {
 		earlier = str_of(headers.at, (size_t)(name.at - headers.at));
 		if (!next_header(&earlier, name, &same, &ignored))
@@ -111,8 +107,7 @@ static void write_base64(struct json_writer *json, struct str body)
 	if (text) {
 		sodium_bin2base64(text, size, (const unsigned char *)body.at, body.len,
 				  sodium_base64_VARIANT_ORIGINAL);
-		json_name(json, "body_base64");
-		json_text(json, text);
+		json_put_c_text(json, "body_base64", text);
 	}
 	free(text);
 }

@@ -40,6 +40,19 @@ struct str settings_stored_name(const struct settings *settings, struct str name
 /* Whether the file that they came from now has other bytes. False if it is unreadable. Blocks. */
 bool settings_file_has_changed(const struct settings *settings, const char *file);
 
+/* Whether their file, its profiles and the files that they name are all as they were. Blocks. */
+bool settings_are_current(const struct settings *settings, const char *file);
+
+/* Whether loading them in these two environments (see settings_override) gives the same. */
+bool settings_see_same_variables(const struct settings *settings, struct str a, struct str b);
+
+/*
+ * A copy whose upstreams and actions can be completed for one command. It shares all else with
+ * `original`, which must not change any more, and lives until the last of them is freed.
+ * NULL without memory.
+ */
+struct settings *settings_copy(struct settings *original);
+
 /* A process-wide setting in which `wanted` differs from a background gateway's; or NULL. */
 const char *settings_conflict(const struct settings *running, const struct settings *wanted);
 

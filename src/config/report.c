@@ -120,14 +120,11 @@ static void write_position(struct json_writer *writer, const char *name, size_t 
 static void write_error(struct json_writer *writer, const struct settings_error *error)
 {
 	json_open_object(writer);
-	json_name(writer, "file");
-	json_text(writer, error->source);
+	json_put_c_text(writer, "file", error->source);
 	write_position(writer, "line", error->line);
 	write_position(writer, "column", error->column);
-	json_name(writer, "what");
-	json_text(writer, error->what);
-	json_name(writer, "mend");
-	json_text(writer, error->mend);
+	json_put_c_text(writer, "what", error->what);
+	json_put_c_text(writer, "mend", error->mend);
 	json_close_object(writer);
 }
 
@@ -137,23 +134,19 @@ void settings_report_json(const struct settings_report *report, struct buf *out)
 
 	json_writer_init(&writer, out);
 	json_open_object(&writer);
-	json_name(&writer, "ok");
-	json_boolean(&writer, report->count == 0);
-	json_name(&writer, "errors");
-	json_open_array(&writer);
+	json_put_boolean(&writer, "ok", report->count == 0);
+	json_put_array(&writer, "errors");
 	for (size_t i = 0; i < report->count; i++)
 		write_error(&writer, &report->errors[i]);
 	json_close_array(&writer);
 	if (report->warnings) {
-		json_name(&writer, "warnings");
-		json_open_array(&writer);
+		json_put_array(&writer, "warnings");
 		for (const struct settings_warning *warning = report->warnings; warning;
 		     warning = warning->next)
 			write_error(&writer, &warning->message);
 		json_close_array(&writer);
 	}
-	json_name(&writer, "left_out");
-	json_integer(&writer, (int64_t)report->left_out);
+	json_put_integer(&writer, "left_out", (int64_t)report->left_out);
 	json_close_object(&writer);
 }
 

@@ -24,6 +24,7 @@
 #include "core/outcome.h"
 #include "vault/vault.h"
 
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -434,14 +435,19 @@ struct settings {
 		int64_t digest;	  /* of the file's path and the variables that it used */
 		uint64_t content; /* digest of its shared sections and their variables */
 		int64_t text;	  /* digest of the file's bytes */
-		struct str id;	  /* empty until settings_qualify() */
+		struct str files; /* see settings/named_files.h */
+		uint64_t files_digest;
+		struct str variables; /* see struct surroundings' `names` */
+		struct str id;	      /* empty until settings_qualify() */
 		bool stores_plain_names;
 		int roots_fd; /* a run's CA file, closed with the settings; or 0 */
 	} project;	      /* see config/project.h */
 
 	struct settings_warning *warnings; /* a linked list */
 
-	struct arena mem; /* every string and array above */
+	struct arena mem;	   /* every string and array above, except those of `original` */
+	struct settings *original; /* see settings_copy(); or NULL */
+	atomic_size_t copies;
 };
 
 static inline bool settings_has_proxy(const struct settings *settings)

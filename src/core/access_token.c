@@ -71,13 +71,7 @@ void access_token_line(const struct access_token_question *question, struct buf 
 
 static bool is_token(struct str text)
 {
-	if (text.len == 0 || text.len > ACCESS_TOKEN_MAX)
-		return false;
-	for (size_t i = 0; i < text.len; i++) {
-		if (text.at[i] <= 0x20 || text.at[i] >= 0x7f)
-			return false;
-	}
-	return true;
+	return text.len > 0 && text.len <= ACCESS_TOKEN_MAX && str_is_within(text, '!', '~');
 }
 
 static int64_t bounded(int64_t seconds)

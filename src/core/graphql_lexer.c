@@ -13,11 +13,6 @@ static bool is_one_of(char c, struct str set)
 	return str_find(set, c) < set.len;
 }
 
-static bool is_name_byte(char c)
-{
-	return c == '_' || ascii_is_digit(c) || (ascii_lower(c) >= 'a' && ascii_lower(c) <= 'z');
-}
-
 /* Some lexers also end a line at these, which would end a comment early. */
 static bool starts_disputed_break(struct str text, enum graphql_tolerance tolerance)
 {
@@ -98,7 +93,7 @@ static size_t word_length(struct str rest, bool is_number)
 {
 	size_t length = 1;
 
-	while (length < rest.len && (is_name_byte(rest.at[length]) ||
+	while (length < rest.len && (ascii_is_word(rest.at[length], "_") ||
 				     (is_number && is_one_of(rest.at[length], STR(".+-")))))
 		length++;
 	return length;
@@ -117,7 +112,7 @@ static size_t measure(struct str rest, enum graphql_tolerance tolerance,
 		*out_token = GRAPHQL_STRING;
 		return string_length(rest, tolerance);
 	}
-	if (c == '-' || is_name_byte(c)) {
+	if (c == '-' || ascii_is_word(c, "_")) {
 		*out_token = c == '-' || ascii_is_digit(c) ? GRAPHQL_NUMBER : GRAPHQL_NAME;
 		return word_length(rest, *out_token == GRAPHQL_NUMBER);
 	}

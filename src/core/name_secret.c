@@ -1,5 +1,6 @@
 /* Secrets, credentials and CSRF tokens (see name.h). */
 #include "core/name.h"
+#include "core/name_cache.h"
 #include "core/name_table.h"
 #include "core/text.h"
 
@@ -122,12 +123,20 @@ bool name_is_csrf_token(struct str name)
 	       name_has_ending(name, name_table.csrf_endings);
 }
 
-bool name_is_sensitive(struct str name)
+static uint8_t is_sensitive(struct str name)
 {
 	struct spelling spelling;
 
 	spell(name, &spelling);
 	return name_is_csrf_token(spelling.plain) || is_credential(&spelling);
+}
+
+/* Every name in every write is asked about, also within its strings. */
+bool name_is_sensitive(struct str name)
+{
+	static _Thread_local struct name_cache cache;
+
+	return name_cache_get(&cache, name, is_sensitive);
 }
 
 bool name_is_account_secret(struct str name)

@@ -101,13 +101,22 @@ static size_t find_ending(struct str name, struct str ending)
 	return at > 0 && is_letter(name.at[at - 1]) ? name.len : at;
 }
 
+/* Tries only the endings that have the name's last letter, and the last one in the list. */
 struct str name_without_ending(struct str name, const char *endings)
 {
-	struct str rest = str_from(endings), ending;
 	size_t at = name.len;
+	char tail[] = "  ";
 
-	while (at == name.len && str_split(&rest, ' ', &ending))
-		at = find_ending(name, ending);
+	for (size_t i = name.len; i > 0 && !is_letter(tail[0]); i--)
+		tail[0] = ascii_lower(name.at[i - 1]);
+	for (const char *end = endings; at == name.len && is_letter(tail[0]) && *end;) {
+		const char *found = strstr(end, tail), *start;
+
+		start = end = found ? found + 1 : end + strlen(end);
+		while (start > endings && start[-1] != ' ')
+			start--;
+		at = find_ending(name, str_of(start, (size_t)(end - start)));
+	}
 	return str_of(name.at, at);
 }
 

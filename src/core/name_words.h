@@ -28,8 +28,8 @@ bool name_is_exactly_among(struct str name, const char *list);
 bool name_has_word(struct str name, const char *list);
 
 /*
- * `name` without the first of the `endings` that it has. Only letters are compared, so "pagetoken"
- * ends next_page_token. An ending starts at a word unless it has a leading '*'.
+ * `name` without the first of the lower-case `endings` that it has. Only letters are compared, so
+ * "pagetoken" ends next_page_token. An ending starts at a word unless it has a leading '*'.
  */
 struct str name_without_ending(struct str name, const char *endings);
 bool name_has_ending(struct str name, const char *endings);

@@ -171,7 +171,7 @@ static struct str without_extension(struct str name)
 {
 	size_t end = name.len;
 
-	while (end && ascii_lower(name.at[end - 1]) >= 'a' && ascii_lower(name.at[end - 1]) <= 'z')
+	while (end && ascii_is_letter(name.at[end - 1]))
 		end--;
 	return end > 1 && end < name.len && name.at[end - 1] == '.' ? str_of(name.at, end - 1)
 								    : name;

@@ -3,23 +3,10 @@
  */
 #include "core/secret.h"
 
-static bool is_alphanumeric(char c)
-{
-	c = ascii_lower(c);
-	return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9');
-}
-
 bool secret_name_is_fine(struct str name)
 {
-	if (name.len == 0 || name.len > SECRET_NAME_MAX || !is_alphanumeric(name.at[0]))
-		return false;
-	for (size_t i = 0; i < name.len; i++) {
-		char c = name.at[i];
-
-		if (!is_alphanumeric(c) && c != '.' && c != '-' && c != '_')
-			return false;
-	}
-	return true;
+	return name.len > 0 && name.len <= SECRET_NAME_MAX && ascii_is_word(name.at[0], "") &&
+	       str_is_word(name, ".-_");
 }
 
 struct str secret_join_lines(struct str name, struct str value)

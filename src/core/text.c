@@ -5,15 +5,10 @@
 
 #include <sodium.h>
 
-static bool is_letter_or_digit(char c)
-{
-	return (c >= '0' && c <= '9') || (ascii_lower(c) >= 'a' && ascii_lower(c) <= 'z');
-}
-
 /* Some servers have only the underscore; some of them put it in place of every other mark. */
 static char as_cgi_has_it(char c)
 {
-	return is_letter_or_digit(c) ? ascii_lower(c) : '-';
+	return ascii_is_word(c, "") ? ascii_lower(c) : '-';
 }
 
 bool text_names_header(struct str name, struct str wanted)
@@ -27,7 +22,7 @@ bool text_names_header(struct str name, struct str wanted)
 
 bool text_is_unreserved(char c)
 {
-	return is_letter_or_digit(c) || c == '-' || c == '.' || c == '_' || c == '~';
+	return ascii_is_word(c, "-._~");
 }
 
 int text_unescape(struct str text, size_t at)
@@ -97,9 +92,7 @@ size_t text_token_length(struct str text)
 {
 	size_t len = 0;
 
-	while (len < text.len &&
-	       (is_letter_or_digit(text.at[len]) ||
-		(text.at[len] != '\0' && strchr("!#$%&'*+-.^_`|~", text.at[len]))))
+	while (len < text.len && ascii_is_word(text.at[len], "!#$%&'*+-.^_`|~"))
 		len++;
 	return len;
 }
@@ -234,4 +227,26 @@ struct str text_without_port(struct str host)
 {
 	return str_cut(host, str_starts_with(host, STR("[")) ? str_find(host, ']') + 1
 							     : str_find(host, ':'));
+}
+
+void text_append_encoded(struct buf *out, struct str text)
+{
+	char escape[3];
+
+	for (size_t i = 0; i < text.len; i++) {
+		text_escape((unsigned char)text.at[i], escape);
+		buf_append_str(out, text_is_unreserved(text.at[i])
+					    ? str_of(text.at + i, 1)
+					    : str_of(escape, sizeof(escape)));
+	}
+}
+
+bool text_equal_without(struct str a, struct str b, const char *skipped)
+{
+	for (;; a = str_from_index(a, 1), b = str_from_index(b, 1)) {
+		a = str_from_index(a, str_span(a, skipped));
+		b = str_from_index(b, str_span(b, skipped));
+		if (!a.len || !b.len || ascii_lower(a.at[0]) != ascii_lower(b.at[0]))
+			return !a.len && !b.len;
+	}
 }

@@ -32,6 +32,9 @@ int text_unescape_all(struct str text, struct arena *mem, struct str *out_text);
 /* Write %XX, upper case. */
 void text_escape(unsigned char byte, char out[3]);
 
+/* Append with every byte escaped that is not unreserved. Failures show in out->is_spoiled. */
+void text_append_encoded(struct buf *out, struct str text);
+
 /* Is all of `text` one token of RFC 9110 § 5.6.2 (at least one character)? */
 bool text_is_token(struct str text);
 /* How many bytes of a token `text` begins with. */
@@ -53,6 +56,9 @@ bool text_is_ascii(struct str text);
 
 /* Does `part` occur in `text`, ignoring ASCII case? Meant for a short `part`. */
 bool text_contains_nocase(struct str text, struct str part);
+
+/* Equal apart from ASCII case and the bytes in `skipped`. */
+bool text_equal_without(struct str a, struct str b, const char *skipped);
 
 /* Order without case, then by length: < 0, 0, > 0. */
 int text_order_nocase(struct str a, struct str b);

@@ -53,11 +53,7 @@ bool token_is_fine(struct str text)
 {
 	if (text.len == 0 || text.len > TOKEN_MAX)
 		return false;
-	for (size_t i = 0; i < text.len; i++) {
-		if (!is_visible(text.at[i]))
-			return false;
-	}
-	return true;
+	return str_is_within(text, '!', '~');
 }
 
 bool token_from_json(const struct json_value *value, struct arena *mem, struct str *out_token)

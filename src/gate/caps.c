@@ -15,12 +15,9 @@ void cap_write_json(struct json_writer *json, const struct store_cap *use)
 	json_pair(json, "action", use->action);
 	json_pair(json, "per", str_from(cap_period_name(use->cap.period)));
 	json_put_text(json, "currency", str_from(use->cap.currency));
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-		json_name(json, names[i]);
-		json_integer(json, amounts[i]);
-	}
-	json_name(json, "text");
-	json_open_object(json);
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+		json_put_integer(json, names[i], amounts[i]);
+	json_put_object(json, "text");
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
 		money_format(amounts[i], use->cap.digits, text);
 		json_pair(json, names[i], str_from(text));

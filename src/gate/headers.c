@@ -14,14 +14,6 @@
 
 enum { REQUEST_ID_LONGEST = 128 };
 
-struct str headers_value(const struct http_request *request, struct str name)
-{
-	const struct http_field *field =
-		http_field_find(request->fields, request->field_count, name);
-
-	return field ? field->value : STR("");
-}
-
 bool headers_is_override(const struct http_field *field)
 {
 	return field->value.len > 0 &&
@@ -41,8 +33,8 @@ struct origin headers_origin(const struct exchange *exchange, const struct setti
 	struct origin origin = {0};
 
 	if (headers_from_trusted_proxy(exchange, settings)) {
-		origin.scheme = headers_value(&exchange->request, STR("X-Forwarded-Proto"));
-		origin.host = headers_value(&exchange->request, STR("X-Forwarded-Host"));
+		origin.scheme = http_request_value(&exchange->request, STR("X-Forwarded-Proto"));
+		origin.host = http_request_value(&exchange->request, STR("X-Forwarded-Host"));
 	}
 	if (!origin.scheme.len)
 		origin.scheme = exchange->is_tls ? STR("https") : STR("http");
@@ -120,19 +112,13 @@ void headers_expose(struct str lines, struct buf *out)
 
 static bool is_sane(struct str id)
 {
-	if (id.len == 0 || id.len > REQUEST_ID_LONGEST)
-		return false;
-	for (size_t i = 0; i < id.len; i++) {
-		if (id.at[i] <= 0x20 || id.at[i] >= 0x7f)
-			return false;
-	}
-	return true;
+	return id.len > 0 && id.len <= REQUEST_ID_LONGEST && str_is_within(id, '!', '~');
 }
 
 struct str headers_request_id(const struct exchange *exchange, const struct env *env,
 			      struct arena *mem)
 {
-	struct str given = headers_value(&exchange->request, STR("X-Request-Id"));
+	struct str given = http_request_value(&exchange->request, STR("X-Request-Id"));
 	uint8_t random[16];
 	char *text;
 

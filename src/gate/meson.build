@@ -5,7 +5,6 @@ sources += files(
   'caps.c',
   'headers.c',
   'mutations.c',
-  'name_cache.c',
   'operations.c',
   'policy.c',
   'problem.c',

@@ -8,6 +8,7 @@
 #include "gate/mutations.h"
 
 #include "core/graphql_mutation.h"
+#include "core/text.h"
 
 /* The mutation actions that a request can reach. */
 struct endpoint {
@@ -36,18 +37,7 @@ static bool belongs(const struct endpoint *endpoint, const struct action *action
 /* Some servers accept issue_create for issueCreate. */
 static bool is_alike(struct str a, struct str b)
 {
-	size_t i = 0, j = 0;
-
-	for (;; i++, j++) {
-		while (i < a.len && a.at[i] == '_')
-			i++;
-		while (j < b.len && b.at[j] == '_')
-			j++;
-		if (i == a.len || j == b.len)
-			return i == a.len && j == b.len;
-		if (ascii_lower(a.at[i]) != ascii_lower(b.at[j]))
-			return false;
-	}
+	return text_equal_without(a, b, "_");
 }
 
 /* Whether an action that must see every request has this mutation. An empty name stands for any. */

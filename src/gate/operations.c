@@ -25,7 +25,7 @@ bool operations_is_graphql(const struct settings_upstream *upstream,
 	       (str_equal(head->method, STR("POST")) &&
 		(str_equal_nocase(last, STR("graphql")) ||
 		 str_equal_nocase(last, STR("graphql.json")))) ||
-	       str_starts_with_nocase(headers_value(head, STR("Content-Type")),
+	       str_starts_with_nocase(http_request_value(head, STR("Content-Type")),
 				      STR("application/graphql"));
 }
 
@@ -36,10 +36,10 @@ static struct payload read_payload(const struct settings *settings, size_t upstr
 	struct payload payload = {
 		.json = json,
 		.query = head->parts.query,
-		.aws_target = headers_value(head, STR("X-Amz-Target")),
+		.aws_target = http_request_value(head, STR("X-Amz-Target")),
 		.is_graphql = operations_is_graphql(reads_upstream(settings, upstream), head),
 	};
-	struct str coding = headers_value(head, STR("Content-Encoding"));
+	struct str coding = http_request_value(head, STR("Content-Encoding"));
 	struct fingerprint_error unused;
 	struct media_type type = {0};
 	struct buf decoded = {0};
@@ -149,7 +149,7 @@ int operations_read_fields(const struct policy *policy, const struct http_reques
 		payload->body = body;
 		payload->is_form = false;
 	} else if (kind == BODY_MULTIPART) {
-		return operations_read_multipart(headers_value(head, STR("Content-Type")), mem,
+		return operations_read_multipart(http_request_value(head, STR("Content-Type")), mem,
 						 payload);
 	}
 	return mem->has_hit_ceiling ? FAIL_MEMORY : 0;

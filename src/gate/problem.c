@@ -189,12 +189,12 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 				  "The gateway was restored from a backup. This request was not "
 				  "sent, but an earlier attempt may have executed. An operator "
 				  "resumes writes with counterfoil restore --acknowledge."},
-	[PROBLEM_UPGRADE_HOLD] = {"upgrade-hold", 503, "Write is held after the move to version 2",
+	[PROBLEM_UPGRADE_HOLD] = {"upgrade-hold", 503, "Write is held after an upgrade",
 				  ADVICE_SAME_KEY, 30,
-				  "This request may repeat a write from version 1 that no key "
-				  "identifies. It was not sent, but that write may have executed. "
+				  "This request may repeat an older write that the file cannot "
+				  "identify. It was not sent, but that write may have executed. "
 				  "The detail names the command that ends the hold."},
-	[PROBLEM_UPGRADE_REPEAT] = {"upgrade-repeat", 410, "Request repeats a write from version 1",
+	[PROBLEM_UPGRADE_REPEAT] = {"upgrade-repeat", 410, "Request repeats an older write",
 				    ADVICE_STOP, 0,
 				    "This request matches a write that has ended, and was not "
 				    "sent. counterfoil op show has that write's outcome."},
@@ -376,23 +376,17 @@ static void write_operation(struct json_writer *json, const char *name,
 
 	operation_id_write(operation, id);
 	snprintf(url, sizeof(url), "/.counterfoil/operations/%s", id);
-	json_name(json, name);
-	json_open_object(json);
-	json_name(json, "id");
-	json_text(json, id);
-	json_name(json, "state");
-	json_text(json, operation_state_name(state));
-	json_name(json, "status_url");
-	json_text(json, url);
+	json_put_object(json, name);
+	json_put_c_text(json, "id", id);
+	json_put_c_text(json, "state", operation_state_name(state));
+	json_put_c_text(json, "status_url", url);
 	json_close_object(json);
 }
 
 static void write_lock(struct json_writer *json, const struct problem_facts *facts)
 {
-	json_name(json, "lock");
-	json_open_object(json);
-	json_name(json, "name");
-	json_string(json, facts->view->lock_name);
+	json_put_object(json, "lock");
+	json_pair(json, "name", facts->view->lock_name);
 	if (facts->holder_state)
 		write_operation(json, "holder", &facts->view->holder, facts->holder_state);
 	json_close_object(json);
@@ -400,10 +394,8 @@ static void write_lock(struct json_writer *json, const struct problem_facts *fac
 
 static void write_budget(struct json_writer *json, const struct store_rule_view *view)
 {
-	json_name(json, "budget");
-	json_open_object(json);
-	json_name(json, "currency");
-	json_text(json, view->currency);
+	json_put_object(json, "budget");
+	json_put_c_text(json, "currency", view->currency);
 	budget_room_json(json, view);
 	json_close_object(json);
 }
@@ -416,16 +408,14 @@ static void write_rule(struct json_writer *json, const struct problem_facts *fac
 		write_lock(json, facts);
 		break;
 	case PROBLEM_VERSION_MISMATCH:
-		json_name(json, "version");
-		json_integer(json, (int64_t)facts->view->lock_version);
+		json_put_integer(json, "version", (int64_t)facts->view->lock_version);
 		break;
 	case PROBLEM_BUDGET_EXCEEDED:
 	case PROBLEM_BUDGET_CURRENCY:
 		write_budget(json, facts->view);
 		break;
 	case PROBLEM_CAP_EXCEEDED:
-		json_name(json, "cap");
-		json_open_object(json);
+		json_put_object(json, "cap");
 		cap_write_json(json, facts->view->cap);
 		json_close_object(json);
 		break;
@@ -459,33 +449,25 @@ static void write_faults(struct json_writer *json, const struct problem_facts *f
 {
 	const struct command_faults *faults = facts->faults;
 
-	json_name(json, "errors");
-	json_open_array(json);
+	json_put_array(json, "errors");
 	for (size_t i = 0; i < faults->count; i++) {
 		json_open_object(json);
-		json_name(json, "pointer");
-		json_string(json, faults->faults[i].pointer);
-		json_name(json, "detail");
-		json_text(json, faults->faults[i].detail);
+		json_pair(json, "pointer", faults->faults[i].pointer);
+		json_put_c_text(json, "detail", faults->faults[i].detail);
 		if (facts->is_graphql)
 			json_pair(json, "message", str_from(faults->faults[i].detail));
 		json_close_object(json);
 	}
 	json_close_array(json);
-	if (faults->left_out) {
-		json_name(json, "errors_left_out");
-		json_integer(json, (int64_t)faults->left_out);
-	}
+	if (faults->left_out)
+		json_put_integer(json, "errors_left_out", (int64_t)faults->left_out);
 }
 
 static void write_retry(struct json_writer *json, const struct problem_facts *facts)
 {
-	json_name(json, "retry");
-	json_open_object(json);
-	json_name(json, "advice");
-	json_text(json, advice_name(problem_advice(facts)));
-	json_name(json, "after");
-	json_integer(json, problem_retry_after(facts));
+	json_put_object(json, "retry");
+	json_put_c_text(json, "advice", advice_name(problem_advice(facts)));
+	json_put_integer(json, "after", problem_retry_after(facts));
 	json_close_object(json);
 }
 
@@ -581,12 +563,10 @@ static struct str error_type(const struct problem_facts *facts)
 
 static void write_graphql_errors(struct json_writer *json, struct str slug, struct str message)
 {
-	json_name(json, "errors");
-	json_open_array(json);
+	json_put_array(json, "errors");
 	json_open_object(json);
 	json_pair(json, "message", message);
-	json_name(json, "extensions");
-	json_open_object(json);
+	json_put_object(json, "extensions");
 	json_pair(json, "code", slug);
 	json_close_object(json);
 	json_close_object(json);
@@ -601,10 +581,8 @@ static void write_rpc_error(struct json_writer *json, struct str id, struct str 
 	json_pair(json, "jsonrpc", STR("2.0"));
 	json_name(json, "id");
 	json_raw(json, id);
-	json_name(json, "error");
-	json_open_object(json);
-	json_name(json, "code");
-	json_integer(json, RPC_SERVER_ERROR);
+	json_put_object(json, "error");
+	json_put_integer(json, "code", RPC_SERVER_ERROR);
 	json_pair(json, "message", message);
 	json_close_object(json);
 }
@@ -623,8 +601,7 @@ static void write_sdk_fields(struct json_writer *json, const struct problem_fact
 	if (facts->rpc_id.len) {
 		write_rpc_error(json, facts->rpc_id, buf_str(&message));
 	} else {
-		json_name(json, "error");
-		json_open_object(json);
+		json_put_object(json, "error");
 		json_pair(json, "type", error_type(facts));
 		json_pair(json, "code", str_from(problem_kind(facts->problem)->slug));
 		json_pair(json, "message", buf_str(&message));
@@ -657,8 +634,7 @@ void problem_write_fields(struct json_writer *json, const struct problem_facts *
 		return;
 	}
 	json_pair(json, "title", str_from(kind->title));
-	json_name(json, "status");
-	json_integer(json, problem_status(facts));
+	json_put_integer(json, "status", problem_status(facts));
 	if (lead_of(facts))
 		write_whole_detail(json, facts);
 	else if (facts->detail && facts->detail[0])
@@ -713,10 +689,7 @@ enum problem problem_of_status(int status)
 
 void budget_room_json(struct json_writer *json, const struct store_rule_view *view)
 {
-	json_name(json, "total");
-	json_integer(json, view->budget_total);
-	json_name(json, "used");
-	json_integer(json, view->budget_used);
-	json_name(json, "left");
-	json_integer(json, view->budget_total - view->budget_used);
+	json_put_integer(json, "total", view->budget_total);
+	json_put_integer(json, "used", view->budget_used);
+	json_put_integer(json, "left", view->budget_total - view->budget_used);
 }

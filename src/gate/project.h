@@ -63,8 +63,8 @@ int project_open(struct gate *gate, const struct project_source *source,
 /* Control thread. Like project_open(); a failure keeps the old settings. */
 int project_reload(struct project *project, char why[PROJECT_WHY_SIZE]);
 
-/* Control thread. Reloads every project of that file, or all with NULL. Failures are logged. */
-void projects_reload(struct gate *gate, const char *file);
+/* Control thread. Reloads every project that has a file. Failures are logged. */
+void projects_reload(struct gate *gate);
 
 /* No request will use it any more. Leave: on the first worker. Abandon: on the control thread. */
 void project_leave(struct project *project);

@@ -38,8 +38,8 @@ bool reads_media_type(const struct http_request *http, struct media_type *out_ty
 	struct fingerprint_error unused;
 
 	return http_field_count(http->fields, http->field_count, STR("Content-Type")) <= 1 &&
-	       media_type_read(headers_value(http, STR("Content-Type")), "Content-Type", out_type,
-			       &unused) == 0;
+	       media_type_read(http_request_value(http, STR("Content-Type")), "Content-Type",
+			       out_type, &unused) == 0;
 }
 
 static bool read_type(struct inspection *inspection)
@@ -52,7 +52,8 @@ static bool decode_body(struct inspection *inspection)
 	const struct routed_request *routed = inspection->routed;
 	struct fingerprint_error unused;
 
-	return coding_decode(headers_value(routed->head, STR("Content-Encoding")), routed->body,
+	return coding_decode(http_request_value(routed->head, STR("Content-Encoding")),
+			     routed->body,
 			     inspection->max_body ? inspection->max_body
 						  : inspection->settings->limits.max_body,
 			     &inspection->decoded, &inspection->body, &unused) == 0;
@@ -147,7 +148,7 @@ static enum access classify_read(struct inspection *inspection)
 	/* Some frameworks look for the word anywhere in the header. */
 	if (kind == BODY_OPAQUE &&
 	    text_contains_nocase(
-		    str_after(headers_value(inspection->routed->head, STR("Content-Type")),
+		    str_after(http_request_value(inspection->routed->head, STR("Content-Type")),
 			      STR(";")),
 		    STR("json")))
 		kind = BODY_JSON;

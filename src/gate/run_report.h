@@ -138,9 +138,10 @@ enum report_quote {
 
 struct report_item {
 	enum report_kind kind;
-	uint8_t has_probe_reason; /* as its note */
-	uint8_t quote;		  /* enum report_quote */
-	uint16_t quote_edge;	  /* an offset in `note` */
+	uint8_t has_probe_reason : 1; /* as its note */
+	uint8_t lacks_probe : 1;      /* and waits for an operator; set by the review */
+	uint8_t quote;		      /* enum report_quote */
+	uint16_t quote_edge;	      /* an offset in `note` */
 	uint64_t count;
 	struct operation_id id; /* the newest; zero for a kind without operations */
 	union {

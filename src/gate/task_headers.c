@@ -52,7 +52,7 @@ static bool read_id(struct exchange *exchange, struct str name, struct str *out_
 	size_t count = http_field_count(http->fields, http->field_count, name);
 	const char *fault = count ? "appears more than once" : "is missing";
 
-	*out_id = headers_value(http, name);
+	*out_id = http_request_value(http, name);
 	if (count == 1)
 		fault = task_id_fault(*out_id);
 	return !fault ||

@@ -13,7 +13,7 @@ bool tunnel_is_requested(const struct http_request *request)
 {
 	const struct http_field *fields = request->fields;
 	size_t count = request->field_count;
-	struct str protocol = headers_value(request, STR("Upgrade"));
+	struct str protocol = http_request_value(request, STR("Upgrade"));
 
 	if (!protocol.len || !(http_field_lists(fields, count, STR("Connection"), STR("upgrade")) ||
 			       http_field_find(fields, count, STR("Sec-WebSocket-Key"))))

@@ -15,7 +15,7 @@ struct str sent_path(const struct exchange *exchange)
 
 bool well_known_is_inference(const struct settings *settings, const struct exchange *exchange)
 {
-	struct str coding = headers_value(&exchange->request, STR("Content-Encoding")), body;
+	struct str coding = http_request_value(&exchange->request, STR("Content-Encoding")), body;
 	struct fingerprint_error unused;
 	struct buf decoded;
 	struct arena mem;
@@ -40,7 +40,7 @@ static bool is_git(const struct http_request *request, const char *media_type, c
 {
 	struct str path = request->parts.path;
 
-	return str_starts_with_nocase(headers_value(request, STR("Content-Type")),
+	return str_starts_with_nocase(http_request_value(request, STR("Content-Type")),
 				      str_from(media_type)) &&
 	       str_ends_with(path, str_from(ending));
 }

@@ -40,6 +40,9 @@ enum { BLOCKING_KIND_SHIFT = 32, BLOCKING_TIME_SHIFT = 35, BLOCKING_UNIT_MS = 10
 /* See record_is_in_call(). */
 #define BLOCKING_IN_CALL (UINT64_C(1) << 38)
 
+/* See record_is_counted_beneath(). */
+#define BLOCKING_BENEATH (UINT64_C(1) << 39)
+
 struct store_blocking blocking_of(const struct store_operation *record);
 
 /*
@@ -47,6 +50,12 @@ struct store_blocking blocking_of(const struct store_operation *record);
  * operator: a probe decides it, or else it has a `hold` of 0. Reads origin.flags.
  */
 bool record_is_in_call(const struct store_operation *record);
+
+/*
+ * It is a tool call whose repeat met its HTTP write. That write's operation says whether anything
+ * may have been made twice. Reads origin.flags.
+ */
+bool record_is_counted_beneath(const struct store_operation *record);
 
 /* It is unknown and needs no operator, but is not purged. Reads state and origin.flags. */
 bool record_is_superseded(const struct store_operation *record);

@@ -273,6 +273,7 @@ struct store_move {
 	 * write. */
 	bool blocks_retries;
 	bool has_client;      /* settle of a write that is unique per content: a client awaits it */
+	bool met_write;	      /* settle: see struct forward */
 	bool has_short_hold;  /* settle: action_has_short_hold() */
 	bool is_unauthorized; /* settle: the upstream rejected the client's own credential */
 	bool is_untried;      /* settle by EVENT_NOT_SENT: no send was tried, so none is counted */

@@ -4,28 +4,26 @@
  * The thread takes everything that waits, up to STORE_BATCH_MAX. What can be answered from
  * durable state is answered first, without waiting for anybody's fsync. The rest becomes
  * one transaction; while its fsync runs, the next batch gathers, so the batch grows with
- * the load by itself; see also plan_gathering(). Purges follow, each in a transaction of
+ * the load by itself; see also gather.c. Purges follow, each in a transaction of
  * its own, after the others have their answers, and at most PURGES_PER_BATCH in a row.
  * A long search gets one slice between two batches.
  *
  * History that no client waits for joins the batches from deferred.c; stats.c counts them.
  *
- * Always true: a command is in exactly one place (queue, batch, notes, busy, purges, inbox); a
- * change is answered as done only after commit() said so. When a transaction is lost because of one
- * command, its neighbours are tried again one by one; when it is lost because of the
- * disk, all of them are told so.
+ * Always true: a command is in exactly one place (queue, batch, notes, reads, busy, purges, inbox);
+ * a change is answered as done only after commit() said so. When a transaction is lost because of
+ * one command, its neighbours are tried again one by one; when it is lost because of the disk, all
+ * of them are told so.
  */
 #include "store/committer_internal.h"
 
+#include "base/env.h"
 #include "base/err.h"
 
 #include <stdlib.h>
 #include <sys/param.h>
 
 enum {
-	GATHER_MIN = 16, /* with fewer writers, a batch starts at once */
-	GATHER_MAX = 64, /* a larger batch saves little more */
-	GATHER_WAIT_MAX_US = 4000,
 	BUSY_DEADLINE_US = 10000000, /* longer than a stopped gateway can keep its locks */
 	BUSY_PAUSE_MAX_US = 200000,
 	PURGES_PER_BATCH = 2, /* they delete more than a full batch creates */
@@ -33,8 +31,8 @@ enum {
 
 static void *run(void *store);
 static bool take(struct store *store, struct chain *out_batch, struct chain *out_refused);
-static void serve(struct store *store, struct chain *batch);
-static void commit_changes(struct store *store, struct chain *changes);
+static void serve(struct store *store, struct chain *batch, bool has_waited);
+static void commit_changes(struct store *store, struct chain *changes, size_t expected);
 static void commit_alone(struct store *store, struct store_command *command);
 static int apply_all(struct store *store, struct chain *changes);
 static void settle_results(struct store *store, struct chain *changes, int r);
@@ -46,7 +44,6 @@ int committer_start(struct engine *take_engine, const struct env *env, struct lo
 		    struct store **out_store)
 {
 	struct store *store = calloc(1, sizeof(*store));
-	pthread_condattr_t clock;
 
 	if (!store) {
 		take_engine->kind->close(take_engine);
@@ -61,12 +58,11 @@ int committer_start(struct engine *take_engine, const struct env *env, struct lo
 	chain_init(&store->busy);
 	chain_init(&store->purges);
 	chain_init(&store->searches);
+	chain_init(&store->reads_gathering);
+	chain_init(&store->reads_due);
 	take_engine->kind->count(take_engine, store->stats.open);
 	pthread_mutex_init(&store->lock, NULL);
-	pthread_condattr_init(&clock);
-	pthread_condattr_setclock(&clock, CLOCK_MONOTONIC);
-	pthread_cond_init(&store->arrived, &clock);
-	pthread_condattr_destroy(&clock);
+	cond_init_monotonic(&store->arrived);
 	if (pthread_create(&store->thread, NULL, run, store) != 0) {
 		take_engine->kind->close(take_engine);
 		pthread_cond_destroy(&store->arrived);
@@ -136,7 +132,7 @@ void store_submit(struct store *store, struct store_command *command)
 		chain_append(&store->queue, command);
 	else
 		chain_append(&store->refused, command);
-	if (store->queue.count >= store->gather_count)
+	if (store->queue.count >= store->wake_count)
 		committer_wake(store);
 	pthread_mutex_unlock(&store->lock);
 }
@@ -232,7 +228,7 @@ static void serve_busy(struct store *store)
 
 	chain_init(&batch);
 	take_batch(store, &store->busy, &batch);
-	serve(store, &batch);
+	serve(store, &batch, false);
 	store->engine->kind->tidy(store->engine);
 }
 
@@ -264,7 +260,7 @@ bool committer_step(struct store *store)
 		answer(store, command);
 	}
 	wake_inboxes(store);
-	serve(store, &batch);
+	serve(store, &batch, false);
 	for (int i = 0; i < PURGES_PER_BATCH && store->purges.count; i++)
 		commit_alone(store, chain_take(&store->purges));
 	if (search)
@@ -299,8 +295,7 @@ int64_t committer_due_ms(const struct store *store)
 	return sooner(sooner(deferred_due_ms(store), tidy_ms), busy_due_ms(store));
 }
 
-/* Sleep until something arrives, or for `us` unless that is negative. Under the lock. */
-static void wait_for_work(struct store *store, int64_t us)
+void committer_wait(struct store *store, int64_t us)
 {
 	struct timespec until;
 
@@ -308,46 +303,10 @@ static void wait_for_work(struct store *store, int64_t us)
 	if (us < 0) {
 		pthread_cond_wait(&store->arrived, &store->lock);
 	} else {
-		clock_gettime(CLOCK_MONOTONIC, &until);
-		until.tv_sec += us / 1000000;
-		until.tv_nsec += (long)(us % 1000000) * 1000;
-		if (until.tv_nsec >= 1000000000) {
-			until.tv_sec++;
-			until.tv_nsec -= 1000000000;
-		}
+		until = time_in_us(CLOCK_MONOTONIC, us);
 		pthread_cond_timedwait(&store->arrived, &store->lock, &until);
 	}
 	store->is_waiting = false;
-}
-
-/*
- * The writers that a commit releases soon return, with an outcome or their next claim. If the next
- * batch started at once, they would miss it, and two groups would take turns at twice the number of
- * commits. So it waits for them, but no longer than this transaction took.
- */
-static void plan_gathering(struct store *store, const struct chain *changes, int64_t started_us)
-{
-	int64_t now_us = env_monotonic_us(store->env);
-	size_t writers = 0;
-
-	for (const struct store_command *command = changes->first; command; command = command->next)
-		writers += command->kind == STORE_CLAIM || command->kind == STORE_SETTLE;
-	pthread_mutex_lock(&store->lock);
-	store->gather_count = MIN(store->queue.count + writers, GATHER_MAX);
-	pthread_mutex_unlock(&store->lock);
-	store->gather_until_us = now_us + MIN(now_us - started_us, GATHER_WAIT_MAX_US);
-}
-
-/* Under the lock. */
-static void gather(struct store *store)
-{
-	if (store->gather_count >= GATHER_MIN && store->queue.count < store->gather_count) {
-		int64_t left_us = store->gather_until_us - env_monotonic_us(store->env);
-
-		if (left_us > 0)
-			wait_for_work(store, left_us);
-	}
-	store->gather_count = 0;
 }
 
 /* The next batch, which may be empty when notes or tidying are due. False: closed, and nothing
@@ -362,9 +321,9 @@ static bool take(struct store *store, struct chain *out_batch, struct chain *out
 	pthread_mutex_lock(&store->lock);
 	if (store->engine->is_shared) /* other gateways change the counts too */
 		store->engine->kind->count(store->engine, store->stats.open);
-	gather(store);
+	gather_wait(store, store->gather_count);
 	while ((!store->is_closing || store->busy.count) && committer_due_ms(store) != 0)
-		wait_for_work(store, MIN(committer_due_ms(store), INT32_MAX) * 1000);
+		committer_wait(store, MIN(committer_due_ms(store), INT32_MAX) * 1000);
 	chain_move(out_refused, &store->refused);
 	take_batch(store, &store->queue, out_batch);
 	notes = store->new_notes;
@@ -379,18 +338,6 @@ static void prefetch(struct engine *engine, const struct chain *commands)
 {
 	if (engine->kind->prefetch && commands->count)
 		engine->kind->prefetch(engine, commands->first);
-}
-
-static void serve_after_notes(struct store *store, struct chain *reads)
-{
-	struct chain notes;
-
-	while (note_backlog_count(&store->notes)) {
-		chain_init(&notes);
-		deferred_take(store, &notes, true);
-		commit_changes(store, &notes);
-	}
-	serve(store, reads);
 }
 
 static void answer_once_confirmed(struct store *store, struct chain *unconfirmed)
@@ -412,20 +359,20 @@ static void answer_once_confirmed(struct store *store, struct chain *unconfirmed
 	wake_inboxes(store);
 }
 
-static void serve(struct store *store, struct chain *batch)
+/* `has_waited`: these are reads whose notes have been written. */
+static void serve(struct store *store, struct chain *batch, bool has_waited)
 {
-	struct chain changes, reads, unconfirmed;
+	struct chain changes, unconfirmed;
 	struct store_command *command;
 
 	chain_init(&changes);
-	chain_init(&reads);
 	chain_init(&unconfirmed);
 	prefetch(store->engine, batch);
 	while ((command = chain_take(batch))) {
 		if (command_is_lazy(command)) { /* deferred earlier */
 			chain_append(&changes, command);
-		} else if (deferred_affects_read(store, command)) {
-			chain_append(&reads, command);
+		} else if (!has_waited && deferred_affects_read(store, command)) {
+			chain_append(&store->reads_gathering, command);
 		} else if (command->kind == STORE_PURGE) {
 			chain_append(&store->purges, command);
 		} else if (!store->engine->kind->look(store->engine, command)) {
@@ -439,31 +386,61 @@ static void serve(struct store *store, struct chain *batch)
 		}
 	}
 	wake_inboxes(store);
-	deferred_take(store, &changes, false);
+	if (!has_waited)
+		deferred_take(store, &changes);
 	if (changes.count)
-		commit_changes(store, &changes);
+		commit_changes(store, &changes, store->gather_count);
 	if (unconfirmed.count)
 		answer_once_confirmed(store, &unconfirmed);
-	if (reads.count)
-		serve_after_notes(store, &reads);
+	while (!has_waited && store->reads_due.count && !store->notes.due.count) {
+		take_batch(store, &store->reads_due, batch);
+		serve(store, batch, true);
+	}
 }
 
-/* One transaction over `changes`, and its results in them; then all are answered. */
-static void commit_changes(struct store *store, struct chain *changes)
+/* So only the commit keeps all writers waiting. The time spent asleep is added to *started_us. */
+static int apply_latecomers(struct store *store, struct chain *changes, size_t expected,
+			    int64_t *started_us)
+{
+	struct chain part;
+	int r = 0;
+
+	chain_init(&part);
+	while (r == 0 && changes->count < expected) {
+		store->engine->kind->flush(store->engine);
+		*started_us -= env_monotonic_us(store->env);
+		gather_latecomers(store, expected - changes->count, &part);
+		*started_us += env_monotonic_us(store->env);
+		if (!part.count)
+			break;
+		r = apply_all(store, &part);
+		chain_move(changes, &part);
+	}
+	return r;
+}
+
+/*
+ * One transaction over `changes`, and its results in them; then all are answered. Writers may
+ * join it until it has `expected` commands.
+ */
+static void commit_changes(struct store *store, struct chain *changes, size_t expected)
 {
 	int64_t started_us = env_monotonic_us(store->env);
-	size_t count = changes->count;
 	struct store_command *command;
+	size_t count;
 	int r;
 
 	r = store->engine->kind->begin(store->engine);
 	if (r == 0) {
 		r = apply_all(store, changes);
 		if (r == FAIL_BUSY && changes->count) {
-			commit_changes(store, changes);
+			commit_changes(store, changes, 0);
 			return;
 		}
 	}
+	if (r == 0 && store->engine->kind->flush)
+		r = apply_latecomers(store, changes, expected, &started_us);
+	count = changes->count;
 	if (r == 0)
 		r = store->engine->kind->commit(store->engine);
 	if (r != FAIL_BUSY)
@@ -473,7 +450,9 @@ static void commit_changes(struct store *store, struct chain *changes)
 			commit_alone(store, command);
 		return;
 	}
-	plan_gathering(store, changes, started_us);
+	store->gather_count = 0;
+	if (r == 0) /* a latecomer that only replays would fail with its transaction */
+		gather_plan(store, changes, started_us);
 	settle_results(store, changes, r == FAIL_UNPLANNED ? FAIL_STORE : r);
 	wake_inboxes(store);
 }
@@ -484,7 +463,7 @@ static void commit_alone(struct store *store, struct store_command *command)
 
 	chain_init(&alone);
 	chain_append(&alone, command);
-	commit_changes(store, &alone);
+	commit_changes(store, &alone, 0);
 }
 
 /* Takes the command that lost the transaction out of its batch. */

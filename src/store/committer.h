@@ -49,6 +49,12 @@ struct engine_kind {
 	 */
 	int (*apply)(struct engine *engine, struct store_command *command);
 
+	/*
+	 * Optional: do now what apply() has left for commit(), which reports any failure. More
+	 * claims and settlements then join the transaction as they arrive, without a look().
+	 */
+	void (*flush)(struct engine *engine);
+
 	/* 0: durable. FAIL_STORE: nothing changed. FAIL_UNCERTAIN: it cannot be told. */
 	int (*commit)(struct engine *engine);
 

@@ -34,7 +34,7 @@ struct store {
 	struct note_list new_notes;
 	struct chain refused; /* came when the queue was full */
 	bool is_waiting;      /* the thread sleeps on `arrived` */
-	size_t gather_count;  /* it waits for a queue of this length, until gather_until_us */
+	size_t wake_count;    /* it waits for a queue of this length */
 	bool is_closing;
 	struct store_stats stats;
 
@@ -45,10 +45,12 @@ struct store {
 	/* The thread's own. */
 	struct chain busy; /* deferred until busy_due_us */
 	int64_t busy_due_us;
+	size_t gather_count; /* of the writers that the next batch waits for, until this time */
 	int64_t gather_until_us;
 	struct chain purges;
-	struct chain searches;	   /* listings that have more to scan */
-	struct note_backlog notes; /* and amendments */
+	struct chain searches;			 /* listings that have more to scan */
+	struct note_backlog notes;		 /* and amendments */
+	struct chain reads_gathering, reads_due; /* they wait for those lists of notes */
 	int64_t notes_since_us;
 	struct audit_gap gap;
 	struct store_inbox *inboxes[INBOXES_MAX]; /* to be woken */
@@ -58,11 +60,25 @@ struct store {
 /* committer.c: wakes the store thread. Any thread, under the lock. */
 void committer_wake(struct store *store);
 
+/* Sleeps until it is woken, or for `us` unless that is negative. Store thread, under the lock. */
+void committer_wait(struct store *store, int64_t us);
+
 /* Waits for one batch and serves it. False: the store has closed. The simulator calls it too. */
 bool committer_step(struct store *store);
 
 /* Milliseconds until committer_step() has work; -1: not before the next command. Under the lock. */
 int64_t committer_due_ms(const struct store *store);
+
+/* gather.c. Store thread. */
+
+/* After a commit that began at `started_us`: how many writers to wait for next, and how long. */
+void gather_plan(struct store *store, const struct chain *changes, int64_t started_us);
+
+/* Waits for that many, or for a part of them if the engine can begin with one. Under the lock. */
+void gather_wait(struct store *store, size_t missing);
+
+/* Waits likewise, and takes the writers at the head of the queue. It takes none after a read. */
+void gather_latecomers(struct store *store, size_t missing, struct chain *out_part);
 
 /* deferred.c: history that is written with a later batch. Store thread, unless noted. */
 
@@ -81,8 +97,8 @@ int64_t deferred_due_ms(const struct store *store);
 /* Whether this command is a read that could miss something in the backlog. */
 bool deferred_affects_read(struct store *store, const struct store_command *command);
 
-/* Appends a slice of the backlog to `changes`, if it is due or `is_urgent`. */
-void deferred_take(struct store *store, struct chain *changes, bool is_urgent);
+/* Appends a slice of the backlog to `changes`, if it is due or a read waits for it. */
+void deferred_take(struct store *store, struct chain *changes);
 
 /* Frees a finished command that has no `done` callback, and counts it if it was lost. */
 void deferred_release(struct store *store, struct store_command *take_command);

@@ -101,7 +101,8 @@ struct store_declared {
 	bool has_left; /* its client, which therefore learns nothing */
 
 	struct store_operation *ended; /* out: `awaited` in that case, and nothing else is done */
-	int64_t found;		       /* out: a digest of the hits; 0 if there is none */
+	int64_t first_unknown; /* out: id_op() of the oldest unknown write that it follows; or 0 */
+	int64_t found;	       /* out: a digest of the hits; 0 if there is none */
 };
 
 #endif

@@ -3,6 +3,7 @@
  *
  * They are written with the next batch that changes something, after NOTE_WAIT_MS, or once
  * STORE_NOTE_MAX of them wait. A read that would show one of them waits until it is written.
+ * That happens a slice at a time, so other commands pass the read.
  *
  * An audit entry is lost if the queue is full, memory runs out or its transaction fails. Losses are
  * counted, and an `audit_gap` entry is retried until it has recorded them. Released verifiers can
@@ -92,7 +93,7 @@ static int64_t notes_due_ms(const struct store *store)
 {
 	int64_t due_us;
 
-	if (store->notes.due.count)
+	if (store->notes.due.count || store->reads_gathering.count)
 		return 0;
 	if (!store->notes.gathering.count)
 		return -1;
@@ -121,7 +122,7 @@ int64_t deferred_due_ms(const struct store *store)
 
 bool deferred_has_work(const struct store *store)
 {
-	return note_backlog_count(&store->notes) ||
+	return note_backlog_count(&store->notes) || store->reads_gathering.count ||
 	       (needs_gap(store) && !store->gap.was_tried_at_close);
 }
 
@@ -175,14 +176,15 @@ static void take_gap(struct store *store, struct chain *changes)
  * Notes go along with what changes, a slice at a time: those of one operation together, since
  * they share a page, and never so many that the answers of others wait for them.
  */
-void deferred_take(struct store *store, struct chain *changes, bool is_urgent)
+void deferred_take(struct store *store, struct chain *changes)
 {
-	bool are_due = is_urgent || changes->count ||
-		       store->notes.gathering.count >= STORE_NOTE_MAX || notes_due_ms(store) == 0 ||
-		       is_closing(store);
+	bool are_due = changes->count || store->notes.gathering.count >= STORE_NOTE_MAX ||
+		       notes_due_ms(store) == 0 || is_closing(store);
 
-	if (are_due)
+	if (are_due && !store->notes.due.count) {
 		note_backlog_make_due(&store->notes);
+		chain_move(&store->reads_due, &store->reads_gathering);
+	}
 	for (int i = 0; i < NOTE_SLICE && store->notes.due.count; i++) {
 		struct pending_note *note = note_backlog_take(&store->notes);
 		enum store_kind kind = note->kind;

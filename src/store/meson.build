@@ -6,10 +6,10 @@ sources += files(
   'deferred.c',
   'definitions.c',
   'directory.c',
+  'gather.c',
   'note_backlog.c',
   'notes.c',
-  'owner.c',
-  'protection.c')
+  'owner.c')
 
 subdir('publish')
 subdir('logic')

@@ -88,8 +88,6 @@ bool note_backlog_may_have(const struct note_backlog *backlog, const struct oper
 
 void note_backlog_make_due(struct note_backlog *backlog)
 {
-	if (backlog->due.count)
-		return;
 	backlog->due = backlog->gathering;
 	backlog->gathering = (struct note_list){0};
 	sort_by_operation(&backlog->due);

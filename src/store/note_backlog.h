@@ -44,7 +44,7 @@ void note_backlog_add(struct note_backlog *backlog, struct note_list *notes);
 /* False: no note of this operation waits. */
 bool note_backlog_may_have(const struct note_backlog *backlog, const struct operation_id *id);
 
-/* The gathered notes become due, unless others still are. One operation's keep their order. */
+/* The gathered notes become due; no others may be. One operation's keep their order. */
 void note_backlog_make_due(struct note_backlog *backlog);
 
 /* The next due note; NULL: there is none. */

@@ -1,6 +1,6 @@
 /*
  * One process at a time owns a SQLite store, also where file locks do not cross sandboxes. It keeps
- * a heartbeat in the file `owner`, which it removes at the end. See internals/data-directory.md.
+ * a heartbeat in the file `owner`, which it removes at the end. See docs/internals/storage.md.
  */
 #ifndef STORE_OWNER_H
 #define STORE_OWNER_H

@@ -336,7 +336,7 @@ const char *store_actor_name(enum store_actor actor);
 /* What decisions need to know of an attempt's note. The numbers are stored; they never change. */
 enum note_code {
 	NOTE_CODE_OTHER = 0,
-	NOTE_CODE_HELD = 1,	    /* by the repeat rule of version 1 */
+	NOTE_CODE_HELD = 1,	    /* by possible-repeat, or the repeat rule of version 1 */
 	NOTE_CODE_NO_RESPONSE = 2,  /* it was a replay, but no response was stored */
 	NOTE_CODE_DIFFERS = 3,	    /* it had the business key, and other values in `differs_in` */
 	NOTE_CODE_OTHER_CALLER = 4, /* only operators see the attempt */

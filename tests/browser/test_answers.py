@@ -131,8 +131,13 @@ def test_search_that_decides_nothing(page: Page, gate: Gate, upstream: Upstream)
         assert ('Mark as not executed…' in page.buttons()) == shown.startswith('<img')
     page.press('Use this result…')
     page.wait_text('The client’s retry gets this result as it is.')
+    page.wait_text('There was no earlier response to compare')
     assert 'hunter2' not in page.driver.page_source and not page.all('main img')
     assert shop.show(first)['state'] == 'unknown'
+    page.press('Mark as executed')
+    page.wait_for('input[name=confirm]').click()
+    page.press('Mark as executed')
+    page.wait_text('gets the stored response. There was no earlier response to compare')
 
 
 def test_doubtful_hit_is_confirmed_or_typed(page: Page, gate: Gate, upstream: Upstream) -> None:

@@ -1,4 +1,4 @@
-"""The seeded fault test. See docs/internals/postgres.md."""
+"""The seeded fault test. See tests/README.md."""
 import asyncio
 import collections
 import pprint

@@ -76,7 +76,7 @@ def test_approvals_errors_and_confirmations(start, host, upstream):
     shown = json.loads(host.run('op', 'show', operation(pending)['id'], '--json').stdout)
     assert host.run('approve', shown['id'], '--yes', '--fingerprint', shown['fingerprint']).returncode == 0
     eventually(new.exists)
-    assert 'The earlier call was approved and sent' in str(assistant.request('files/move_file', input=move))
+    assert 'after its approval, so this call was not sent' in str(assistant.request('files/move_file', input=move))
 
     issue = {'project_id': '1', 'title': 'Pump leaks'}
     upstream.plan(ISSUES, answer(500, works=False), CREATED)

@@ -6,7 +6,8 @@ simulated_symbols = [
   'fcntl64', 'server_listen', 'connect_start', 'janitor_start',
   'committer_start', 'store_submit', 'gate_ask_now', 'store_open_sqlite', 'gate_has_store_server',
   'sqlite3_open_v2', 'sqlite3_exec', 'sqlite3_prepare_v2', 'sqlite3_prepare_v3',
-  'sqlite3_finalize', 'settings_load', 'settings_free', 'index_write', 'ledger_is_in_place',
+  'sqlite3_finalize', 'settings_load', 'settings_are_current', 'settings_free',
+  'index_write', 'ledger_is_in_place',
   'store_lock_directory', 'store_owner_permit', 'store_owner_take', 'changes_load',
   'search_maintain', 'files_admit', 'dialer_reserve',
 ]

@@ -47,6 +47,8 @@ static void count_prefetched(struct engine *engine, const struct store_command *
 static int faulty_begin(struct engine *engine)
 {
 	wrapper_of(engine)->script->transactions++;
+	while (wrapper_of(engine)->script->is_begin_held)
+		usleep(HELD_POLL_US);
 	return wrapper_of(engine)->real->begin(engine);
 }
 

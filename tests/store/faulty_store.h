@@ -28,6 +28,7 @@ struct store_script {
 	uint64_t full_after;	       /* the disk has room for this many operations; 0: no limit */
 	const char *poison;	       /* a claim of this key breaks its transaction; NULL: none */
 	_Atomic bool is_held;	       /* commits wait while this is set */
+	_Atomic bool is_begin_held;    /* transactions wait before their first command */
 	_Atomic uint64_t transactions; /* begun so far; written by the store */
 	_Atomic uint64_t prefetched;   /* commands passed to the prefetch hook so far */
 };

@@ -4,6 +4,8 @@
  */
 #include "world.h"
 
+#include "store/committer.h"
+
 #include <stdio.h>
 #include <time.h>
 
@@ -235,6 +237,98 @@ static void lost_notes_trouble_nobody(void **state)
 	assert_int_equal(world_do(&world, world_claim(&world, "acme", "t2", 'a')), 0);
 }
 
+/* The claim fails with the second transaction, so it did not wait for all sixteen. */
+static void a_read_that_waits_for_notes_delays_no_claim(void **state)
+{
+	struct store_operation first = world_completed(&world, "acme", "t1");
+	struct store_command *claim = world_claim(&world, "acme", "t2", 'a');
+	struct store_command *read = world_command(&world, STORE_FIND);
+	struct store_attempt attempt = {.outcome = OUTCOME_REPLAYED};
+	uint64_t before = settled_transactions();
+	struct store_stats stats;
+
+	read->operation.account = STR("acme");
+	read->operation.token = STR("t1");
+	fault(before + 2, STORE_FAULT_REFUSED);
+	world_hold(&world);
+	for (int i = 0; i < STORE_NOTE_MAX; i++)
+		store_note(world.store, &first.id, &attempt);
+	world_submit(&world, read);
+	world.script.is_held = true;
+	world_release(&world);
+	await_transaction_after(before);
+	world_submit(&world, claim);
+	world.script.is_held = false;
+	world_wait(&world, 2);
+	store_stats_read(world.store, &stats);
+	assert_int_equal(claim->result, FAIL_STORE);
+	assert_int_equal(read->result, 0);
+	assert_true(stats.commands > STORE_NOTE_MAX);
+}
+
+/* After a busy batch, "t1" and a second "t0" arrive when the transaction of "t0" has begun. */
+static uint64_t claim_with_latecomers(struct store_command *claims[3],
+				      enum store_fault_kind its_fault)
+{
+	static char keys[32][8];
+	uint64_t before;
+
+	if (!world.script.engine->kind->flush)
+		skip();
+	world_hold(&world);
+	for (int i = 0; i < 32; i++) {
+		snprintf(keys[i], sizeof(keys[i]), "busy%d", i);
+		world_submit(&world, world_claim(&world, "acme", keys[i], 'a'));
+	}
+	world_release(&world);
+	world_wait(&world, 32);
+	before = world.script.transactions;
+	fault(before + 1, its_fault);
+	world.script.is_begin_held = true;
+	for (int i = 0; i < 3; i++) {
+		world_submit(&world,
+			     claims[i] = world_claim(&world, "acme", i % 2 ? "t1" : "t0", 'a'));
+		await_transaction_after(before);
+	}
+	world.script.is_begin_held = false;
+	world_wait(&world, 3);
+	return world.script.transactions - before;
+}
+
+static void latecomers_join_the_transaction_and_see_its_claims(void **state)
+{
+	struct store_command *claims[3];
+
+	assert_int_equal(claim_with_latecomers(claims, STORE_FAULT_NONE), 1);
+	assert_int_equal(claims[0]->result, 0);
+	assert_int_equal(claims[1]->result, 0);
+	assert_int_equal(claims[2]->result, STORE_EXISTS);
+	assert_int_equal(find("t1"), 0);
+}
+
+static void latecomers_learn_nothing_from_a_transaction_that_fails(void **state)
+{
+	struct store_command *claims[3];
+
+	assert_int_equal(claim_with_latecomers(claims, STORE_FAULT_REFUSED), 1);
+	for (int i = 0; i < 3; i++)
+		assert_int_equal(claims[i]->result, FAIL_STORE);
+	assert_int_equal(find("t0"), STORE_ABSENT);
+	assert_int_equal(find("t1"), STORE_ABSENT);
+}
+
+static void a_poisonous_latecomer_fails_alone(void **state)
+{
+	struct store_command *claims[3];
+
+	world.script.poison = "t1";
+	claim_with_latecomers(claims, STORE_FAULT_NONE);
+	assert_int_equal(claims[0]->result, 0);
+	assert_int_equal(claims[1]->result, FAIL_STORE);
+	assert_int_equal(claims[2]->result, STORE_EXISTS);
+	assert_int_equal(find("t1"), STORE_ABSENT);
+}
+
 #define ROW(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
 
 int main(void)
@@ -249,6 +343,10 @@ int main(void)
 		ROW(a_flood_of_notes_is_bounded_and_displaces_no_claim),
 		ROW(notes_wait_for_others_or_a_second),
 		ROW(lost_notes_trouble_nobody),
+		ROW(a_read_that_waits_for_notes_delays_no_claim),
+		ROW(latecomers_join_the_transaction_and_see_its_claims),
+		ROW(latecomers_learn_nothing_from_a_transaction_that_fails),
+		ROW(a_poisonous_latecomer_fails_alone),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

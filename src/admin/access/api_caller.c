@@ -15,9 +15,7 @@
 /* The bearer token of the request; empty: it brings none. */
 static struct str bearer_of(const struct exchange *exchange)
 {
-	const struct http_field *field = http_field_find(
-		exchange->request.fields, exchange->request.field_count, STR("Authorization"));
-	struct str value = field ? field->value : STR("");
+	struct str value = http_request_value(&exchange->request, STR("Authorization"));
 
 	if (!str_starts_with_nocase(value, STR("Bearer ")))
 		return STR("");

@@ -66,10 +66,8 @@ static void tell_key(struct json_writer *json, const struct key_record *record, 
 	json_put_text(json, "role", str_from(role_name(record->role)));
 	json_put_text(json, "task", record->task);
 	json_put_text(json, "label", record->label);
-	json_name(json, "all_accounts");
-	json_boolean(json, record->has_all_accounts);
-	json_name(json, "actions");
-	json_open_array(json);
+	json_put_boolean(json, "all_accounts", record->has_all_accounts);
+	json_put_array(json, "actions");
 	for (size_t i = 0; i < record->action_count; i++)
 		json_string(json, record->actions[i]);
 	json_close_array(json);
@@ -93,8 +91,7 @@ static void answer_key(struct api_call *call, int status, const struct key_recor
 	struct json_writer json;
 	struct buf body;
 
-	api_json_begin(&json, &body);
-	json_open_object(&json);
+	json_begin_object(&json, &body, API_ANSWER_MAX);
 	if (text.len)
 		json_put_text(&json, "key", text);
 	tell_key(&json, record, used_ms, now_of(call));
@@ -149,10 +146,8 @@ void api_list_keys(struct api_call *call)
 	}
 	is_whole = callers_page(call->admin->gate->callers, api_scope(call), &cursor,
 				&call->exchange->mem, &uses, &count) == 0;
-	api_json_begin(&json, &body);
-	json_open_object(&json);
-	json_name(&json, "keys");
-	json_open_array(&json);
+	json_begin_object(&json, &body, API_ANSWER_MAX);
+	json_put_array(&json, "keys");
 	for (size_t i = 0; is_whole && i < count; i++)
 		is_whole = list_key(call, &json, uses[i].id);
 	json_close_array(&json);

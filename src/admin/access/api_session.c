@@ -16,14 +16,6 @@
 
 enum { COOKIE_LINE_MAX = 512 };
 
-static struct str field(const struct exchange *exchange, struct str name)
-{
-	const struct http_field *found =
-		http_field_find(exchange->request.fields, exchange->request.field_count, name);
-
-	return found ? found->value : STR("");
-}
-
 static bool is_read_only(struct str method)
 {
 	return str_equal(method, STR("GET")) || str_equal(method, STR("HEAD"));
@@ -32,15 +24,15 @@ static bool is_read_only(struct str method)
 /* Pages refresh themselves; that is nobody's presence. */
 static bool is_somebody(const struct exchange *exchange)
 {
-	return field(exchange, STR("Counterfoil-Refresh")).len == 0;
+	return http_request_value(&exchange->request, STR("Counterfoil-Refresh")).len == 0;
 }
 
 bool api_brings_cookie(const struct exchange *exchange)
 {
 	struct str cookie;
 
-	return cookie_find(field(exchange, STR("Cookie")), STR(SESSION_COOKIE), &cookie) !=
-	       COOKIE_ABSENT;
+	return cookie_find(http_request_value(&exchange->request, STR("Cookie")),
+			   STR(SESSION_COOKIE), &cookie) != COOKIE_ABSENT;
 }
 
 struct session *api_session_of(const struct admin *admin, struct exchange *exchange)
@@ -48,7 +40,8 @@ struct session *api_session_of(const struct admin *admin, struct exchange *excha
 	struct session *session;
 	struct str cookie;
 
-	if (cookie_find(field(exchange, STR("Cookie")), STR(SESSION_COOKIE), &cookie) != 0)
+	if (cookie_find(http_request_value(&exchange->request, STR("Cookie")), STR(SESSION_COOKIE),
+			&cookie) != 0)
 		return NULL;
 	if (admin->gate->peers)
 		return shared_session_find(admin, exchange, cookie, is_somebody(exchange));
@@ -67,7 +60,8 @@ bool api_session_identify(const struct admin *admin, struct exchange *exchange,
 		return false;
 	}
 	if (!is_read_only(exchange->request.method) &&
-	    !session_is_meant(session, field(exchange, STR("X-Counterfoil-CSRF")))) {
+	    !session_is_meant(session,
+			      http_request_value(&exchange->request, STR("X-Counterfoil-CSRF")))) {
 		*out_detail = "This request needs the session's CSRF token in X-Counterfoil-CSRF.";
 		return false;
 	}
@@ -84,8 +78,7 @@ bool api_session_identify(const struct admin *admin, struct exchange *exchange,
 
 static void write_powers(struct json_writer *json, enum caller_role role)
 {
-	json_name(json, "powers");
-	json_open_array(json);
+	json_put_array(json, "powers");
 	for (unsigned power = 0; power < POWER_COUNT; power++) {
 		if (role_may(role, (enum caller_power)power))
 			json_text(json, api_power_name((enum caller_power)power));
@@ -98,21 +91,14 @@ static void write_session(struct json_writer *json, const struct session *sessio
 	const struct caller *caller = &session->caller;
 
 	json_open_object(json);
-	json_name(json, "agent");
-	json_string(json, caller->agent);
-	json_name(json, "account");
-	json_string(json, caller->account);
-	json_name(json, "credential");
-	json_string(json, caller->credential);
-	json_name(json, "role");
-	json_text(json, role_name(caller->role));
+	json_pair(json, "agent", caller->agent);
+	json_pair(json, "account", caller->account);
+	json_pair(json, "credential", caller->credential);
+	json_put_c_text(json, "role", role_name(caller->role));
 	write_powers(json, caller->role);
-	json_name(json, "all_accounts");
-	json_boolean(json, caller->has_all_accounts);
-	json_name(json, "csrf");
-	json_text(json, session->csrf);
-	json_name(json, "expires_at");
-	json_time(json, session->expires_ms);
+	json_put_boolean(json, "all_accounts", caller->has_all_accounts);
+	json_put_c_text(json, "csrf", session->csrf);
+	json_put_time(json, "expires_at", session->expires_ms);
 	json_close_object(json);
 }
 
@@ -132,7 +118,8 @@ static bool is_secure(const struct api_call *call)
 	const struct settings *settings = gate_settings(call->admin->gate);
 
 	return str_equal_nocase(headers_origin(call->exchange, settings).scheme, STR("https")) ||
-	       str_starts_with(field(call->exchange, STR("Origin")), STR("https://")) ||
+	       str_starts_with(http_request_value(&call->exchange->request, STR("Origin")),
+			       STR("https://")) ||
 	       call->exchange->is_tls;
 }
 
@@ -237,7 +224,7 @@ static bool is_own_origin(const struct api_call *call)
 	const struct settings *settings = gate_settings(call->admin->gate);
 	const struct settings_url *console = &settings->console.url;
 	const struct exchange *exchange = call->exchange;
-	struct str text = field(exchange, STR("Origin"));
+	struct str text = http_request_value(&exchange->request, STR("Origin"));
 
 	return !text.len || is_origin(text, headers_origin(exchange, settings)) ||
 	       is_origin(text, (struct origin){exchange->is_tls ? STR("https") : STR("http"),
@@ -285,8 +272,7 @@ static void answer_sign_out(struct api_call *call)
 	buf_append_str(&line, STR("Set-Cookie: "));
 	session_cookie_write(&line, NULL, is_secure(call));
 	buf_append_str(&line, STR("\r\n"));
-	api_json_begin(&json, &body);
-	json_open_object(&json);
+	json_begin_object(&json, &body, API_ANSWER_MAX);
 	json_close_object(&json);
 	api_json_end_with(call, 200, buf_str(&line), &body);
 	buf_fini(&line);

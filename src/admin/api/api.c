@@ -168,6 +168,11 @@ void api_find_operation(struct api_call *call, const struct operation_id *id, st
 	api_ask(call, done);
 }
 
+struct str api_actor(const struct api_call *call)
+{
+	return call->caller.agent.len ? call->caller.agent : STR("operator");
+}
+
 void api_json_begin(struct json_writer *json, struct buf *body)
 {
 	buf_init(body, API_ANSWER_MAX);
@@ -201,9 +206,7 @@ void api_problem(struct api_call *call, enum problem problem, const char *detail
 
 struct str api_text(const struct api_call *call, const char *name)
 {
-	const struct json_value *value = json_member(call->body, str_from(name));
-
-	return value && value->type == JSON_STRING ? value->string : STR("");
+	return json_member_str(call->body, name);
 }
 
 void api_refuse_caller(struct api_call *call, struct str why, const char *detail)

@@ -277,4 +277,7 @@ void api_check_response(struct api_call *call, const struct decision *decision);
  */
 void api_audit_operation(const struct api_call *call, const char *event, struct str why);
 
+/* Who made the call, for the audit log. */
+struct str api_actor(const struct api_call *call);
+
 #endif

@@ -9,11 +9,6 @@
  */
 #include "admin/api/api.h"
 
-static struct str who(const struct api_call *call)
-{
-	return call->caller.agent.len ? call->caller.agent : STR("operator");
-}
-
 /* -- rotate ------------------------------------------------------------------------ */
 
 static void rotated(struct store_command *command)
@@ -37,10 +32,8 @@ static void rotated(struct store_command *command)
 	}
 	if (api_failed(call, NULL))
 		return;
-	api_json_begin(&json, &body);
-	json_open_object(&json);
-	json_name(&json, "epoch");
-	json_integer(&json, command->epoch.log_epoch);
+	json_begin_object(&json, &body, API_ANSWER_MAX);
+	json_put_integer(&json, "epoch", command->epoch.log_epoch);
 	json_close_object(&json);
 	api_json_end(call, 200, &body);
 }
@@ -49,7 +42,7 @@ void api_audit_rotate(struct api_call *call)
 {
 	call->command = (struct store_command){
 		.kind = STORE_ROTATE,
-		.operation = {.decided_by = who(call), .reason = api_text(call, "why")},
+		.operation = {.decided_by = api_actor(call), .reason = api_text(call, "why")},
 	};
 	api_ask(call, rotated);
 }
@@ -71,12 +64,9 @@ static void erased(struct store_command *command)
 	}
 	if (api_failed(call, "There is no such epoch."))
 		return;
-	api_json_begin(&json, &body);
-	json_open_object(&json);
-	json_name(&json, "epoch");
-	json_integer(&json, command->epoch.log_epoch);
-	json_name(&json, "pruned");
-	json_boolean(&json, command->epoch.prunes);
+	json_begin_object(&json, &body, API_ANSWER_MAX);
+	json_put_integer(&json, "epoch", command->epoch.log_epoch);
+	json_put_boolean(&json, "pruned", command->epoch.prunes);
 	json_close_object(&json);
 	api_json_end(call, 200, &body);
 }
@@ -100,7 +90,7 @@ void api_audit_erase(struct api_call *call)
 		.kind = STORE_ERASE,
 		.epoch.log_epoch = (uint32_t)number,
 		.epoch.prunes = prune && prune->type == JSON_TRUE,
-		.operation = {.decided_by = who(call), .reason = api_text(call, "why")},
+		.operation = {.decided_by = api_actor(call), .reason = api_text(call, "why")},
 	};
 	api_ask(call, erased);
 }

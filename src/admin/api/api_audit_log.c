@@ -110,14 +110,10 @@ static void write_entry(struct looking *looking, const struct audit_entry *entry
 	struct json_writer *json = looking->json;
 
 	json_open_object(json);
-	json_name(json, "seq");
-	json_integer(json, (int64_t)entry->entry.seq);
-	json_name(json, "time");
-	json_text(json, time);
-	json_name(json, "type");
-	json_text(json, entry_type_text(entry->entry.type));
-	json_name(json, "readable");
-	json_boolean(json, entry->value != NULL);
+	json_put_integer(json, "seq", (int64_t)entry->entry.seq);
+	json_put_c_text(json, "time", time);
+	json_put_c_text(json, "type", entry_type_text(entry->entry.type));
+	json_put_boolean(json, "readable", entry->value != NULL);
 	if (entry->value && entry->text.len > 2) { /* an object of ours, with members */
 		buf_append_byte(looking->body, ',');
 		buf_append_str(looking->body, str_of(entry->text.at + 1, entry->text.len - 2));
@@ -217,8 +213,7 @@ static void answer_page(struct api_call *call, struct looking *looking)
 	looking->json = &json;
 	looking->body = &body;
 	json_open_object(&json);
-	json_name(&json, "entries");
-	json_open_array(&json);
+	json_put_array(&json, "entries");
 	(void)prover_open(&looking->prover, page.data); /* a failure shows when it is used */
 	r = audit_page_read(&page);
 	prover_close(&looking->prover);
@@ -228,8 +223,7 @@ static void answer_page(struct api_call *call, struct looking *looking)
 		json_integer(&json, (int64_t)page.reached);
 	else
 		json_null(&json);
-	json_name(&json, "size");
-	json_integer(&json, (int64_t)page.size);
+	json_put_integer(&json, "size", (int64_t)page.size);
 	json_close_object(&json);
 	if (r >= 0 && !looking->lacks_evidence) {
 		api_json_end(call, 200, &body);
@@ -301,12 +295,9 @@ static void write_head(struct json_writer *json, const struct audit_head *head)
 	}
 	checkpoint_hash_write(&head->root, root);
 	json_open_object(json);
-	json_name(json, "size");
-	json_integer(json, (int64_t)head->size);
-	json_name(json, "root");
-	json_text(json, root);
-	json_name(json, "signed");
-	json_boolean(json, head->is_signed);
+	json_put_integer(json, "size", (int64_t)head->size);
+	json_put_c_text(json, "root", root);
+	json_put_boolean(json, "signed", head->is_signed);
 	json_put_text(json, "vkey", str_from(head->vkey));
 	json_close_object(json);
 }
@@ -332,14 +323,11 @@ static void read_observers(const struct settings *settings, struct observers *ou
 static void write_observers(struct json_writer *json, const struct observers *observers,
 			    const struct audit_head *head)
 {
-	json_name(json, "witnesses");
-	json_open_array(json);
+	json_put_array(json, "witnesses");
 	for (size_t i = 0; i < observers->count; i++) {
 		json_open_object(json);
-		json_name(json, "name");
-		json_text(json, observers->keys[i].name);
-		json_name(json, "url");
-		json_string(json, observers->urls[i]);
+		json_put_c_text(json, "name", observers->keys[i].name);
+		json_pair(json, "url", observers->urls[i]);
 		json_name(json, "cosigned_s");
 		if (head && head->cosigned_s[i])
 			json_integer(json, (int64_t)head->cosigned_s[i]);
@@ -362,20 +350,15 @@ void api_audit_status(struct api_call *call)
 
 	read_observers(settings, &observers);
 	r = audit_head_read(settings->data.at, observers.keys, observers.count, &head);
-	api_json_begin(&json, &body);
-	json_open_object(&json);
-	json_name(&json, "origin");
-	json_text(&json, r == 0 ? head.origin : NULL);
+	json_begin_object(&json, &body, API_ANSWER_MAX);
+	json_put_c_text(&json, "origin", r == 0 ? head.origin : NULL);
 	json_name(&json, "readable"); /* one that is not hides nothing else */
 	json_boolean(&json, r >= 0);
-	json_name(&json, "size");
-	json_integer(&json, r == 0 ? (int64_t)head.size : 0);
+	json_put_integer(&json, "size", r == 0 ? (int64_t)head.size : 0);
 	gate_store_stats(call->admin->gate, &stats);
-	json_name(&json, "recorded");
-	json_integer(&json, (int64_t)stats.log_entries);
+	json_put_integer(&json, "recorded", (int64_t)stats.log_entries);
 	write_head(&json, r == 0 ? &head : NULL);
-	json_name(&json, "anchors");
-	json_open_array(&json);
+	json_put_array(&json, "anchors");
 	for (size_t i = 0; i < settings->audit.anchors.count; i++)
 		json_string(&json, settings->audit.anchors.texts[i]);
 	json_close_array(&json);

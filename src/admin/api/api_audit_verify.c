@@ -90,8 +90,7 @@ static void write_last(struct json_writer *json, const struct verification_look 
 	} else {
 		json_name(json, "result");
 		json_null(json);
-		json_name(json, "why");
-		json_text(json, look->last.report.why);
+		json_put_c_text(json, "why", look->last.report.why);
 	}
 	json_close_object(json);
 }
@@ -102,15 +101,12 @@ void api_verification_write(struct api_call *call, struct json_writer *json)
 
 	verification_look(call->admin->verification, &look);
 	json_open_object(json);
-	json_name(json, "running");
-	json_boolean(json, look.is_running);
+	json_put_boolean(json, "running", look.is_running);
 	if (look.is_running) {
 		json_put_time(json, "begun", look.begun_ms);
-		json_name(json, "walked");
-		json_integer(json, (int64_t)look.walked);
+		json_put_integer(json, "walked", (int64_t)look.walked);
 	}
-	json_name(json, "key");
-	json_text(json, look.has_key ? look.key : NULL);
+	json_put_c_text(json, "key", look.has_key ? look.key : NULL);
 	write_last(json, &look);
 	json_close_object(json);
 }

@@ -3,16 +3,11 @@
 
 #include "gate/background/background.h"
 
-static struct str actor(const struct api_call *call)
-{
-	return call->caller.agent.len ? call->caller.agent : STR("operator");
-}
-
 static void snapshot_done(struct store_command *command)
 {
 	const struct store_snapshot *snapshot = &command->snapshot;
 	struct api_call *call = api_call_of(command);
-	const struct store_administration entry = {.event = "backup_taken", .by = actor(call)};
+	const struct store_administration entry = {.event = "backup_taken", .by = api_actor(call)};
 	struct json_writer json;
 	struct buf body;
 
@@ -24,14 +19,10 @@ static void snapshot_done(struct store_command *command)
 		return;
 	if (snapshot->step == SNAPSHOT_END && snapshot->is_ready)
 		store_tell_administration(call->admin->gate->store, &entry);
-	api_json_begin(&json, &body);
-	json_open_object(&json);
-	json_name(&json, "pages");
-	json_integer(&json, snapshot->pages);
-	json_name(&json, "copied");
-	json_integer(&json, snapshot->copied);
-	json_name(&json, "ready");
-	json_boolean(&json, snapshot->is_ready);
+	json_begin_object(&json, &body, API_ANSWER_MAX);
+	json_put_integer(&json, "pages", snapshot->pages);
+	json_put_integer(&json, "copied", snapshot->copied);
+	json_put_boolean(&json, "ready", snapshot->is_ready);
 	json_close_object(&json);
 	api_json_end(call, 200, &body);
 }
@@ -65,10 +56,8 @@ static void acknowledged(struct store_command *command)
 	if (command->result != STORE_ABSENT && api_failed(call, NULL))
 		return;
 	background_wake(call->admin->gate);
-	api_json_begin(&json, &body);
-	json_open_object(&json);
-	json_name(&json, "was_held");
-	json_boolean(&json, command->result == 0);
+	json_begin_object(&json, &body, API_ANSWER_MAX);
+	json_put_boolean(&json, "was_held", command->result == 0);
 	json_close_object(&json);
 	api_json_end(call, 200, &body);
 }
@@ -80,10 +69,8 @@ void api_show_restore(struct api_call *call)
 	struct buf body;
 
 	store_stats_read(call->admin->gate->store, &stats);
-	api_json_begin(&json, &body);
-	json_open_object(&json);
-	json_name(&json, "held");
-	json_boolean(&json, stats.is_held);
+	json_begin_object(&json, &body, API_ANSWER_MAX);
+	json_put_boolean(&json, "held", stats.is_held);
 	json_close_object(&json);
 	api_json_end(call, 200, &body);
 }
@@ -92,7 +79,7 @@ void api_acknowledge_restore(struct api_call *call)
 {
 	call->command = (struct store_command){
 		.kind = STORE_ACKNOWLEDGE,
-		.administration = {.by = actor(call), .why = api_text(call, "why")},
+		.administration = {.by = api_actor(call), .why = api_text(call, "why")},
 	};
 	api_ask(call, acknowledged);
 }

@@ -16,23 +16,17 @@
 static void write_opener(struct json_writer *json, const struct store_budget *budget)
 {
 	static const struct operation_id nobody;
-	char id[OPERATION_ID_TEXT + 1];
 
 	json_name(json, "opener");
 	if (memcmp(&budget->opener, &nobody, sizeof(nobody)) == 0) {
 		json_null(json);
 		return;
 	}
-	operation_id_write(&budget->opener, id);
 	json_open_object(json);
-	json_name(json, "id");
-	json_text(json, id);
-	json_name(json, "account");
-	json_string(json, budget->account);
-	json_name(json, "action");
-	json_string(json, budget->action);
-	json_name(json, "reference");
-	json_string(json, budget->reference);
+	operation_id_json(json, "id", &budget->opener);
+	json_pair(json, "account", budget->account);
+	json_pair(json, "action", budget->action);
+	json_pair(json, "reference", budget->reference);
 	json_close_object(json);
 }
 
@@ -41,8 +35,7 @@ static void write_text(struct json_writer *json, const char *name, int64_t amoun
 	char text[MONEY_TEXT];
 
 	money_format(amount, digits, text);
-	json_name(json, name);
-	json_text(json, text);
+	json_put_c_text(json, name, text);
 }
 
 /* The first settings that declare its opener, or else the gateway's. */
@@ -85,16 +78,11 @@ static void write_amounts(struct json_writer *json, const struct settings *setti
 	int digits = money_digits(digits_of(settings, budget), str_from(budget->currency));
 	int64_t left = budget->total - budget->used;
 
-	json_name(json, "currency");
-	json_text(json, budget->currency);
-	json_name(json, "opened");
-	json_integer(json, budget->total);
-	json_name(json, "used");
-	json_integer(json, budget->used);
-	json_name(json, "left");
-	json_integer(json, left);
-	json_name(json, "text");
-	json_open_object(json);
+	json_put_c_text(json, "currency", budget->currency);
+	json_put_integer(json, "opened", budget->total);
+	json_put_integer(json, "used", budget->used);
+	json_put_integer(json, "left", left);
+	json_put_object(json, "text");
 	write_text(json, "opened", budget->total, digits);
 	write_text(json, "used", budget->used, digits);
 	write_text(json, "left", left, digits);
@@ -129,10 +117,8 @@ static void listed(struct store_command *command)
 
 	if (api_failed(call, NULL))
 		return;
-	api_json_begin(&json, &body);
-	json_open_object(&json);
-	json_name(&json, "budgets");
-	json_open_array(&json);
+	json_begin_object(&json, &body, API_ANSWER_MAX);
+	json_put_array(&json, "budgets");
 	for (size_t i = 0; i < command->budgets.budget_count; i++)
 		write_budget(&json, settings_for(call->admin->gate, &command->budgets.budgets[i]),
 			     &command->budgets.budgets[i]);
@@ -158,11 +144,10 @@ static void write_cap(struct json_writer *json, const struct gate *gate, struct 
 		return;
 	json_open_object(json);
 	cap_write_json(json, &use);
-	json_name(json, "refused");
-	json_boolean(json, use.has_refused);
-	json_name(json, "full");
-	json_boolean(json, use.used >= use.cap.limit ||
-				   (use.is_as_refused && use.cap.limit <= stored_limit));
+	json_put_boolean(json, "refused", use.has_refused);
+	json_put_boolean(json, "full",
+			 use.used >= use.cap.limit ||
+				 (use.is_as_refused && use.cap.limit <= stored_limit));
 	json_close_object(json);
 }
 
@@ -174,10 +159,8 @@ static void listed_caps(struct store_command *command)
 
 	if (api_failed(call, NULL))
 		return;
-	api_json_begin(&json, &body);
-	json_open_object(&json);
-	json_name(&json, "caps");
-	json_open_array(&json);
+	json_begin_object(&json, &body, API_ANSWER_MAX);
+	json_put_array(&json, "caps");
 	for (size_t i = 0; i < command->caps.count; i++)
 		write_cap(&json, call->admin->gate, command->caps.caps[i]);
 	json_close_array(&json);

@@ -58,14 +58,10 @@ static void counted(struct store_command *command)
 		ask(call);
 		return;
 	}
-	api_json_begin(&json, &body);
-	json_open_object(&json);
-	json_name(&json, "count");
-	json_integer(&json, (int64_t)counting->count);
-	if (counting->finishing) {
-		json_name(&json, "finishing");
-		json_integer(&json, counting->finishing);
-	}
+	json_begin_object(&json, &body, API_ANSWER_MAX);
+	json_put_integer(&json, "count", (int64_t)counting->count);
+	if (counting->finishing)
+		json_put_integer(&json, "finishing", counting->finishing);
 	json_close_object(&json);
 	api_json_end(call, 200, &body);
 }

@@ -36,13 +36,11 @@ static void write_reach(struct json_writer *json, const struct api_call *call)
 
 	while ((settings = gate_next_settings(call->admin->gate, settings)))
 		retention_ms = MIN(retention_ms, settings->tokens.retention_ms);
-	json_name(json, "searched");
-	json_open_object(json);
+	json_put_object(json, "searched");
 	if (list->oldest_ms && call->caller.has_all_accounts && !call->command.page.has_more &&
 	    !list->filter_from_ms)
 		json_put_time(json, "oldest", list->oldest_ms);
-	json_name(json, "retention_ms");
-	json_integer(json, retention_ms);
+	json_put_integer(json, "retention_ms", retention_ms);
 	json_close_object(json);
 }
 
@@ -55,8 +53,7 @@ static void listed(struct store_command *command)
 	if (api_operation_failed(call))
 		return;
 	api_find_obstacles(call);
-	api_json_begin(&json, &body);
-	json_open_object(&json);
+	json_begin_object(&json, &body, API_ANSWER_MAX);
 	operation_list_with_hosts_json(&json, command, call->admin->gate, api_viewer(call));
 	if (command->list.with_oldest)
 		write_reach(&json, call);

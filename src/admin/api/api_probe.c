@@ -3,6 +3,7 @@
 
 #include "core/path_mask.h"
 #include "gate/background/probe_check.h"
+#include "gate/view/operation_json.h"
 
 static const char *verdict_name(const struct probe_report *report)
 {
@@ -16,17 +17,13 @@ static const char *verdict_name(const struct probe_report *report)
 static void answer(void *owner, const struct probe_report *report)
 {
 	struct api_call *call = owner;
-	char id[OPERATION_ID_TEXT + 1];
 	struct masked_path room;
 	struct json_writer json;
 	struct buf body;
 
-	operation_id_write(&call->command.operation.id, id);
-	api_json_begin(&json, &body);
-	json_open_object(&json);
-	json_pair(&json, "operation", str_from(id));
-	json_name(&json, "completed");
-	json_boolean(&json, report->is_completed);
+	json_begin_object(&json, &body, API_ANSWER_MAX);
+	operation_id_json(&json, "operation", &call->command.operation.id);
+	json_put_boolean(&json, "completed", report->is_completed);
 	json_pair(&json, "verdict", str_from(verdict_name(report)));
 	json_pair(&json, "reason", str_from(report->why));
 	json_put_text(&json, "field", report->field);
@@ -38,8 +35,7 @@ static void answer(void *owner, const struct probe_report *report)
 	else
 		json_null(&json);
 	json_put_text(&json, "reference", report->reference);
-	json_name(&json, "failed");
-	json_boolean(&json, report->shows_failure);
+	json_put_boolean(&json, "failed", report->shows_failure);
 	json_name(&json, "counts_from");
 	if (report->counts_from_ms)
 		json_time(&json, report->counts_from_ms);
@@ -56,7 +52,8 @@ static void found(struct store_command *command)
 	const struct str *headers = call->state;
 
 	if (!api_operation_failed(call) &&
-	    !probe_check_start(call->admin->gate, &command->operation.id, *headers, answer, call))
+	    !probe_check_start(call->admin->gate, &command->operation.id, *headers, NULL, answer,
+			       call))
 		api_problem(call, PROBLEM_OVERLOADED, NULL);
 }
 

@@ -50,16 +50,14 @@ static void permitted(struct store_command *command)
 			"The operation is still in progress. Wait for it to end, or cancel it.");
 		return;
 	}
-	api_json_begin(&json, &body);
-	json_open_object(&json);
+	json_begin_object(&json, &body, API_ANSWER_MAX);
 	json_pair(&json, "id", command->administration.subject);
 	json_pair(&json, "method", command->operation.method);
 	json_pair(&json, "path", path_mask(command->operation.path, &room));
 	json_pair(&json, "state", str_from(operation_state_name(command->operation.state)));
 	if (command->frees_key) {
 		json_pair(&json, "allows", STR("business_key"));
-		json_name(&json, "sends_retries");
-		json_boolean(&json, true);
+		json_put_boolean(&json, "sends_retries", true);
 	}
 	json_close_object(&json);
 	api_json_end(call, 200, &body);

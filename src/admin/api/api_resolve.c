@@ -5,6 +5,7 @@
 #include "admin/api/api.h"
 
 #include "admin/api/decision.h"
+#include "core/text.h"
 #include "gate/background/background.h"
 #include "gate/background/probe_resolution.h"
 #include "gate/project.h"
@@ -52,8 +53,7 @@ static void report(struct api_call *call, const char *result,
 			  str_from(operation_state_name(bulk->verdict && !bulk->is_dry_run
 								? bulk->probe.state
 								: operation->state)));
-		json_name(json, "epoch");
-		json_integer(json, operation->epoch);
+		json_put_integer(json, "epoch", operation->epoch);
 	}
 	if (operation && bulk->warning)
 		json_pair(json, "reference_warning", str_from(bulk->warning));
@@ -164,10 +164,8 @@ static void resolve_next(struct api_call *call)
 	struct bulk *bulk = call->state;
 
 	if (bulk->done == 0) {
-		api_json_begin(&bulk->json, &bulk->body);
-		json_open_object(&bulk->json);
-		json_name(&bulk->json, "results");
-		json_open_array(&bulk->json);
+		json_begin_object(&bulk->json, &bulk->body, API_ANSWER_MAX);
+		json_put_array(&bulk->json, "results");
 	}
 	if (bulk->done < bulk->count) {
 		call->command = (struct store_command){
@@ -181,8 +179,7 @@ static void resolve_next(struct api_call *call)
 		return;
 	}
 	json_close_array(&bulk->json);
-	json_name(&bulk->json, "resolved");
-	json_integer(&bulk->json, (int64_t)bulk->resolved);
+	json_put_integer(&bulk->json, "resolved", (int64_t)bulk->resolved);
 	list_next_json(&bulk->json, bulk->has_more ? &bulk->next : NULL, "");
 	json_close_object(&bulk->json);
 	api_json_end(call, 200, &bulk->body);
@@ -249,8 +246,8 @@ static void select_by_filter(struct api_call *call, const struct json_value *fil
 
 		is_valid = is_filter(member);
 		buf_printf(&text, "%.*s=", STR_ARG(member->name));
-		for (size_t at = 0; is_valid && at < member->value->string.len; at++)
-			buf_printf(&text, "%%%02X", (uint8_t)member->value->string.at[at]);
+		if (is_valid)
+			text_append_encoded(&text, member->value->string);
 		buf_append_byte(&text, '&');
 	}
 	query = arena_str(&call->exchange->mem, buf_str(&text));
@@ -335,7 +332,7 @@ void api_resolve_many(struct api_call *call)
 	/* The gateway of `run` and `mcp` otherwise reads an edited file only at their next start.
 	 */
 	if (!wrong && bulk->probes && gate->overrides.is_background) {
-		projects_reload(gate, NULL);
+		projects_reload(gate);
 		gate_reload(gate);
 	}
 	if (wrong)

@@ -59,12 +59,12 @@ static void answer(struct api_call *call, struct str real)
 	struct buf body;
 
 	arena_init(&mem, INT32_MAX); /* both responses are bounded */
-	api_json_begin(&json, &body);
-	json_open_object(&json);
+	json_begin_object(&json, &body, API_ANSWER_MAX);
 	json_put_text(&json, "difference", check->difference);
 	json_put_text(&json, "shape",
 		      compare_shapes(decision_result_of(is_tool_call, check->body, &mem),
 				     decision_result_of(is_tool_call, real, &mem), &mem));
+	json_put_boolean(&json, "uncompared", !real.len);
 	json_close_object(&json);
 	arena_fini(&mem);
 	api_json_end(call, 200, &body);

@@ -46,23 +46,16 @@ static void audit_search(struct api_call *call, const struct response_search *se
 static void respond(struct api_call *call, const struct response_search *search)
 {
 	const struct store_page *page = &call->command.page;
-	char id[OPERATION_ID_TEXT + 1];
 	struct json_writer json;
 	struct buf body;
 
-	api_json_begin(&json, &body);
-	json_open_object(&json);
-	json_name(&json, "matches");
-	json_open_array(&json);
-	for (size_t i = 0; i < search->match_count; i++) {
-		operation_id_write(&search->matches[i], id);
-		json_text(&json, id);
-	}
+	json_begin_object(&json, &body, API_ANSWER_MAX);
+	json_put_array(&json, "matches");
+	for (size_t i = 0; i < search->match_count; i++)
+		operation_id_json(&json, NULL, &search->matches[i]);
 	json_close_array(&json);
-	json_name(&json, "read");
-	json_integer(&json, (int64_t)search->read_count);
-	json_name(&json, "unreadable");
-	json_integer(&json, (int64_t)search->unreadable_count);
+	json_put_integer(&json, "read", (int64_t)search->read_count);
+	json_put_integer(&json, "unreadable", (int64_t)search->unreadable_count);
 	if (page->has_more) /* an ID starts with 48 bits of time */
 		json_put_time(&json, "back_to",
 			      (int64_t)(bytes_to_u64(page->next_before.bytes) >> 16));

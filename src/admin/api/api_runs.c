@@ -64,39 +64,26 @@ static void copy_member(struct json_writer *json, const struct json_value *run, 
 			struct arena *mem)
 {
 	const struct json_value *value = json_member(run, str_from(name));
-	struct str text;
 
 	json_name(json, name);
-	if (value && json_canonical_str(value, mem, &text) == 0)
-		json_raw(json, text);
-	else
-		json_null(json);
+	json_tree(json, value, mem);
 }
 
 static void write_totals(struct json_writer *json, const struct run_totals *totals)
 {
-	json_name(json, "counts");
-	json_open_object(json);
-	json_name(json, "writes");
-	json_integer(json, totals->writes);
-	json_name(json, "replayed");
-	json_integer(json, totals->replayed);
-	json_name(json, "held");
-	json_integer(json, totals->held);
-	json_name(json, "unknown");
-	json_integer(json, totals->unknown);
-	if (totals->unlisted) {
-		json_name(json, "unlisted");
-		json_integer(json, totals->unlisted);
-	}
+	json_put_object(json, "counts");
+	json_put_integer(json, "writes", totals->writes);
+	json_put_integer(json, "replayed", totals->replayed);
+	json_put_integer(json, "held", totals->held);
+	json_put_integer(json, "unknown", totals->unknown);
+	if (totals->unlisted)
+		json_put_integer(json, "unlisted", totals->unlisted);
 	if (totals->duplicates || totals->has_more_duplicates) {
-		json_name(json, "duplicates");
-		json_integer(json, totals->duplicates);
-		json_name(json, "duplicates_partial");
-		json_boolean(json, totals->has_more_duplicates);
+		json_put_integer(json, "duplicates", totals->duplicates);
+		json_put_boolean(json, "duplicates_partial", totals->has_more_duplicates);
 	}
-	json_name(json, "truncated");
-	json_boolean(json, totals->has_more || totals->is_trimmed || totals->has_jobs);
+	json_put_boolean(json, "truncated",
+			 totals->has_more || totals->is_trimmed || totals->has_jobs);
 	json_close_object(json);
 }
 
@@ -133,10 +120,8 @@ static void answer(struct api_call *call)
 	struct json_writer json;
 	struct buf body;
 
-	api_json_begin(&json, &body);
-	json_open_object(&json);
-	json_name(&json, "runs");
-	json_open_array(&json);
+	json_begin_object(&json, &body, API_ANSWER_MAX);
+	json_put_array(&json, "runs");
 	for (size_t i = 0; i < listing->count; i++)
 		write_run(&json, call, &listing->runs[i]);
 	json_close_array(&json);

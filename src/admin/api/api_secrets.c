@@ -62,10 +62,8 @@ static void secret_json(struct json_writer *json, const struct gate *gate, struc
 			const struct secret_note *note)
 {
 	json_open_object(json);
-	json_name(json, "name");
-	json_string(json, name);
-	json_name(json, "set");
-	json_boolean(json, note != NULL);
+	json_pair(json, "name", name);
+	json_put_boolean(json, "set", note != NULL);
 	json_name(json, "updated_at");
 	if (note)
 		json_time(json, note->updated_ms);
@@ -106,10 +104,8 @@ void api_list_secrets(struct api_call *call)
 		api_problem(call, PROBLEM_OVERLOADED, NULL);
 		return;
 	}
-	api_json_begin(&json, &body);
-	json_open_object(&json);
-	json_name(&json, "secrets");
-	json_open_array(&json);
+	json_begin_object(&json, &body, API_ANSWER_MAX);
+	json_put_array(&json, "secrets");
 	for (size_t i = 0; i < count; i++)
 		secret_json(&json, gate, notes[i].name, &notes[i]);
 	missing_json(&json, gate);
@@ -181,16 +177,11 @@ static void answer_changed(struct api_call *call, const char *member, int64_t up
 	struct json_writer json;
 	struct buf body;
 
-	api_json_begin(&json, &body);
-	json_open_object(&json);
-	json_name(&json, "name");
-	json_string(&json, change->name);
-	json_name(&json, member);
-	json_boolean(&json, true);
-	if (updated_ms) {
-		json_name(&json, "updated_at");
-		json_time(&json, updated_ms);
-	}
+	json_begin_object(&json, &body, API_ANSWER_MAX);
+	json_pair(&json, "name", change->name);
+	json_put_boolean(&json, member, true);
+	if (updated_ms)
+		json_put_time(&json, "updated_at", updated_ms);
 	json_close_object(&json);
 	api_json_end(call, 200, &body);
 }

@@ -6,16 +6,24 @@
 
 #include "admin/api/decision.h"
 #include "core/rules/mask.h"
+#include "core/text.h"
 #include "gate/background/probe_check.h"
 #include "gate/preview/preview.h"
 #include "gate/project.h"
 
 enum { TARGET_SHOWN = 1024, OWNERS_MAX = 16 };
 
+struct hit {
+	struct str preview, response, refusal, difference, reference;
+	size_t rank; /* those without a difference, then by what they share, then the refused ones
+		      */
+};
+
 struct upstream_search {
 	struct store_command found;
 	struct operator_search search;
-	size_t written; /* hits */
+	struct hit hits[SEARCH_HITS_MAX]; /* the highest rank first; in `mem` */
+	size_t written;			  /* hits */
 	struct arena mem, step;
 	struct json_writer json;
 	struct buf body;
@@ -64,99 +72,70 @@ static void owners_listed(struct store_command *list)
 	end_hit(call, id);
 }
 
-/* NULL, or why the hit cannot be the write's response. Uses state->step, which it begins. */
-static const char *judge_hit(struct api_call *call, struct str response,
-			     struct decision *out_decision)
-{
-	struct upstream_search *state = call->state;
-	const struct store_operation *write = &state->found.operation;
-	const struct settings *settings = gate_settings_of(call->admin->gate, write);
-	const struct json_value text = {.type = JSON_STRING, .string = response};
-	struct decision decision = {.response = &text};
-	const char *wrong;
-
-	arena_init(&state->step, INT32_MAX); /* the request and the hit are bounded */
-	state->found.mem = &state->step;
-	wrong = decision_read_response(&decision, operation_action(settings, write), write,
-				       &state->step);
-	if (!wrong)
-		wrong = decision_compare_response(&decision, settings, &state->found, STR(""));
-	if (!decision.difference.len && !decision.is_recognised)
-		decision.difference = STR("The response has no value that identifies this write. "
-					  "It may be no result at all.");
-	decision.response = NULL;
-	*out_decision = decision;
-	return wrong;
-}
-
-/* Those without a difference, then the others by what they share, then the refused ones. */
-static void order_hits(struct api_call *call)
-{
-	struct upstream_search *state = call->state;
-	struct str *responses = state->search.hits.responses;
-	size_t ranks[SEARCH_HITS_MAX];
-
-	for (size_t i = 0; i < state->search.hits.count; i++) {
-		struct str response = arena_str(&state->mem, responses[i]);
-		struct decision decision;
-		size_t rank = 0, at = i;
-
-		if (!judge_hit(call, response, &decision))
-			rank = decision.difference.len ? 1 + decision.shared : SIZE_MAX;
-		arena_fini(&state->step);
-		for (; at && ranks[at - 1] < rank; at--) {
-			ranks[at] = ranks[at - 1];
-			responses[at] = responses[at - 1];
-		}
-		ranks[at] = rank;
-		responses[at] = response;
-	}
-}
-
-/* Returns the reference of a hit that may be used; or empty. */
-static struct str write_hit(struct api_call *call, struct str response)
+static struct hit judge_hit(struct api_call *call, struct str response)
 {
 	struct upstream_search *state = call->state;
 	const struct store_operation *write = &state->found.operation;
 	const struct settings *settings = gate_settings_of(call->admin->gate, write);
 	const struct action *action = operation_action(settings, write);
-	struct decision decision;
-	const char *wrong = judge_hit(call, response, &decision);
+	const struct json_value text = {.type = JSON_STRING, .string = response};
+	struct decision decision = {.response = &text};
+	struct arena *mem = &state->mem;
+	struct hit hit = {0};
 	struct buf preview;
+	const char *wrong;
 
+	arena_init(&state->step, INT32_MAX); /* the request and the hit are bounded */
+	state->found.mem = &state->step;
+	wrong = decision_read_response(&decision, action, write, &state->step);
+	if (!wrong)
+		wrong = decision_compare_response(&decision, settings, &state->found, STR(""));
+	if (!decision.difference.len && !decision.is_recognised)
+		decision.difference = STR("The response has no value that identifies this write. "
+					  "It may be no result at all.");
 	buf_init(&preview, PREVIEW_MAX);
 	preview_response(settings, action, &decision.answer, &preview);
-	json_open_object(&state->json);
-	json_name(&state->json, "preview");
-	json_raw(&state->json, buf_str(&preview));
-	state->body.is_spoiled |= preview.is_spoiled;
-	buf_fini(&preview);
-	json_put_text(&state->json, "response", wrong ? STR("") : response);
-	json_put_text(&state->json, "refusal", str_from(wrong));
-	json_put_text(&state->json, "difference", wrong ? STR("") : decision.difference);
-	json_put_text(&state->json, "reference", decision.reference);
-	return wrong ? STR("") : decision.reference;
+	hit.preview = text_take(&preview, mem);
+	hit.refusal = arena_str(mem, str_from(wrong));
+	hit.reference = arena_str(mem, decision.reference);
+	if (!wrong) {
+		hit.response = arena_str(mem, response);
+		hit.difference = arena_str(mem, decision.difference);
+		hit.rank = decision.difference.len ? 1 + decision.shared : SIZE_MAX;
+	}
+	state->body.is_spoiled |= !hit.preview.at || (!wrong && !hit.difference.at);
+	arena_fini(&state->step);
+	return hit;
 }
 
 static void write_next_hit(struct api_call *call)
 {
 	struct upstream_search *state = call->state;
-	struct str reference;
+	const struct hit *hit = &state->hits[state->written];
+	struct json_writer *json = &state->json;
 
-	if (state->written == state->search.hits.count) {
-		json_close_array(&state->json);
-		json_close_object(&state->json);
+	if (state->written++ == state->search.hits.count) {
+		json_close_array(json);
+		json_close_object(json);
 		arena_fini(&state->mem);
 		api_json_end(call, 200, &state->body);
 		return;
 	}
-	reference = write_hit(call, state->search.hits.responses[state->written++]);
-	if (!reference.len) {
+	json_open_object(json);
+	json_name(json, "preview");
+	json_raw(json, hit->preview);
+	json_put_text(json, "response", hit->response);
+	json_put_text(json, "refusal", hit->refusal);
+	json_put_text(json, "difference", hit->difference);
+	json_put_text(json, "reference", hit->reference);
+	arena_init(&state->step, INT32_MAX);
+	if (!hit->response.len || !hit->reference.len) {
 		end_hit(call, NULL);
 		return;
 	}
-	call->command = (struct store_command){
-		.kind = STORE_LIST, .page.limit = OWNERS_MAX, .list.filter_reference = reference};
+	call->command = (struct store_command){.kind = STORE_LIST,
+					       .page.limit = OWNERS_MAX,
+					       .list.filter_reference = hit->reference};
 	api_ask_in(call, &state->step, owners_listed);
 }
 
@@ -172,8 +151,15 @@ static void searched(void *owner, const struct probe_report *report)
 		return;
 	}
 	arena_init(&state->mem, INT32_MAX);
-	order_hits(call);
 	api_json_begin(json, &state->body);
+	for (size_t i = 0; i < hits->count; i++) {
+		const struct hit hit = judge_hit(call, hits->responses[i]);
+		size_t at = i;
+
+		for (; at && state->hits[at - 1].rank < hit.rank; at--)
+			state->hits[at] = state->hits[at - 1];
+		state->hits[at] = hit;
+	}
 	json_open_object(json);
 	json_put_integer(json, "epoch", state->found.operation.epoch);
 	json_pair(json, "target", masked_target(call, report->target));
@@ -181,8 +167,7 @@ static void searched(void *owner, const struct probe_report *report)
 	json_put_boolean(json, "failed", hits->has_failed);
 	json_put_text(json, "note", str_from(report->why));
 	json_put_integer(json, "omitted", (int64_t)hits->omitted);
-	json_name(json, "hits");
-	json_open_array(json);
+	json_put_array(json, "hits");
 	write_next_hit(call);
 }
 
@@ -195,8 +180,8 @@ static void found(struct store_command *command)
 		return;
 	state->found = *command;
 	api_audit_operation(call, "upstream_searched", masked_target(call, state->search.text));
-	if (!probe_check_search(call->admin->gate, &command->operation.id, &state->search, searched,
-				call))
+	if (!probe_check_start(call->admin->gate, &command->operation.id, STR(""), &state->search,
+			       searched, call))
 		api_problem(call, PROBLEM_OVERLOADED, NULL);
 }
 

@@ -33,11 +33,11 @@ const char *decision_kind_name(enum decision_kind kind)
 /* -- reading it -------------------------------------------------------------------- */
 
 /* False: it is there and is neither true nor false. */
-static bool read_flag(const struct json_value *body, const char *name, bool otherwise, bool *out)
+static bool read_flag(const struct json_value *body, const char *name, bool *out)
 {
 	const struct json_value *value = json_member(body, str_from(name));
 
-	*out = value ? value->type == JSON_TRUE : otherwise;
+	*out = value && value->type == JSON_TRUE;
 	return !value || value->type == JSON_TRUE || value->type == JSON_FALSE;
 }
 
@@ -73,15 +73,15 @@ const char *decision_read(enum decision_kind kind, const struct json_value *body
 		return "\"reference\" must be a string of at most 2000 bytes.";
 	if (kind == DECISION_REFERENCE && !decision.reference.len)
 		return "\"reference\" must be the upstream's ID of what the write created.";
-	if (!read_flag(body, "happened", false, &decision.has_happened) ||
+	if (!read_flag(body, "happened", &decision.has_happened) ||
 	    (kind == DECISION_RESOLVE && !json_member(body, STR("happened"))))
 		return "\"happened\" must be true or false: whether the upstream executed the "
 		       "write.";
 	if (decision.response && !decision.has_happened)
 		return "\"response\" requires \"happened\": true.";
-	if (!read_flag(body, "retry", false, &decision.may_retry)) /* unless said: never twice */
+	if (!read_flag(body, "retry", &decision.may_retry)) /* unless said: never twice */
 		return "\"retry\" must be true or false: whether the client may retry.";
-	if (!read_flag(body, "no_retry", false, &decision.blocks_retries))
+	if (!read_flag(body, "no_retry", &decision.blocks_retries))
 		return "\"no_retry\" must be true or false: whether to block later retries.";
 	if (!read_epoch(body, &decision))
 		return "\"epoch\" must be the number of the upstream attempt to resolve.";
@@ -91,8 +91,8 @@ const char *decision_read(enum decision_kind kind, const struct json_value *body
 
 const char *decision_read_checks(const struct json_value *body, struct decision *decision)
 {
-	if (!read_flag(body, "confirm", false, &decision->is_confirmed) ||
-	    !read_flag(body, "dry_run", false, &decision->is_dry_run) ||
+	if (!read_flag(body, "confirm", &decision->is_confirmed) ||
+	    !read_flag(body, "dry_run", &decision->is_dry_run) ||
 	    (!decision->response && (decision->is_confirmed || decision->is_dry_run)))
 		return "\"confirm\" and \"dry_run\" must be true or false, and require "
 		       "\"response\".";

@@ -16,14 +16,6 @@ static const char *const prefixes[LOCKS_PARTS] = {
 	[LOCKS_AWAITED] = "waiting-",
 };
 
-static void write_id(struct json_writer *json, const struct operation_id *id)
-{
-	char text[OPERATION_ID_TEXT + 1];
-
-	operation_id_write(id, text);
-	json_text(json, text);
-}
-
 static void write_holder(struct json_writer *json, const struct store_lock *lock)
 {
 	json_name(json, "holder");
@@ -32,37 +24,28 @@ static void write_holder(struct json_writer *json, const struct store_lock *lock
 		return;
 	}
 	json_open_object(json);
-	json_name(json, "id");
-	write_id(json, &lock->holder);
-	json_name(json, "state");
-	json_text(json, operation_state_name(lock->holder_state));
-	json_name(json, "since");
-	json_time(json, lock->since_ms);
+	operation_id_json(json, "id", &lock->holder);
+	json_put_c_text(json, "state", operation_state_name(lock->holder_state));
+	json_put_time(json, "since", lock->since_ms);
 	json_close_object(json);
 }
 
 static void write_waiters(struct json_writer *json, const struct store_lock *lock)
 {
-	json_name(json, "waiting");
-	json_integer(json, (int64_t)lock->waiting);
-	json_name(json, "waiters");
-	json_open_array(json);
+	json_put_integer(json, "waiting", (int64_t)lock->waiting);
+	json_put_array(json, "waiters");
 	for (size_t i = 0; i < lock->waiter_count; i++)
-		write_id(json, &lock->waiters[i]);
+		operation_id_json(json, NULL, &lock->waiters[i]);
 	json_close_array(json);
 }
 
 static void write_lock(struct json_writer *json, const struct store_lock *lock)
 {
 	json_open_object(json);
-	json_name(json, "name");
-	json_string(json, lock->name);
-	json_name(json, "account");
-	json_string(json, lock->account);
-	json_name(json, "version");
-	json_integer(json, (int64_t)lock->version);
-	json_name(json, "fence");
-	json_integer(json, (int64_t)lock->fence);
+	json_pair(json, "name", lock->name);
+	json_pair(json, "account", lock->account);
+	json_put_integer(json, "version", (int64_t)lock->version);
+	json_put_integer(json, "fence", (int64_t)lock->fence);
 	write_holder(json, lock);
 	write_waiters(json, lock);
 	json_close_object(json);
@@ -80,8 +63,7 @@ void locks_json(struct json_writer *json, const struct store_command *command,
 	bool goes_on = command->page.has_more && !is_past_held;
 
 	json_open_object(json);
-	json_name(json, "locks");
-	json_open_array(json);
+	json_put_array(json, "locks");
 	for (size_t i = 0; i < command->locks.lock_count; i++) {
 		if (is_wanted(&command->locks.locks[i], filter))
 			write_lock(json, &command->locks.locks[i]);

@@ -2,6 +2,7 @@
 #include "admin/api/run_writes.h"
 
 #include "gate/run_report.h"
+#include "gate/view/operation_json.h"
 #include "store/store.h"
 
 #include <stdlib.h>
@@ -114,15 +115,12 @@ void run_writes_json(struct json_writer *json, struct store_requests *writes)
 	json_open_array(json);
 	for (size_t i = 0; i < writes->count; i++) {
 		const struct store_request_row *row = &writes->rows[i];
-		char id[OPERATION_ID_TEXT + 1];
 
-		operation_id_write(&row->id, id);
 		json_open_object(json);
 		json_put_time(json, "at", row->at_ms);
-		json_pair(json, "operation", str_from(id));
+		operation_id_json(json, "operation", &row->id);
 		json_pair(json, "outcome", str_from(outcome_name(row->outcome)));
-		json_name(json, "held");
-		json_boolean(json, row->is_held);
+		json_put_boolean(json, "held", row->is_held);
 		json_close_object(json);
 	}
 	json_close_array(json);

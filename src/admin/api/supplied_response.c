@@ -287,18 +287,6 @@ static size_t count_shared(const struct json_value *sent, const struct json_valu
 	return count_shared(unwrap(sent), unwrap(got) ? unwrap(got) : got, mem);
 }
 
-static bool is_in_key(const struct action *action, struct str field)
-{
-	for (size_t i = 0; i < action->unique.count; i++) {
-		struct str part = action->unique.by[i].pointer;
-
-		if (part.len && str_starts_with(field, part) &&
-		    (field.len == part.len || field.at[part.len] == '/'))
-			return true;
-	}
-	return false;
-}
-
 /* A comparison ends at its first contradiction, so this empties each in its copy of the request. */
 static struct str name_differences(const struct match_input *input, struct str field,
 				   struct arena *mem)
@@ -378,7 +366,7 @@ const char *decision_compare_response(struct decision *decision, const struct se
 	decision->is_recognised |= match > MATCH_COMMON;
 	if (match != MATCH_CONTRADICTS)
 		return NULL;
-	if (is_in_key(action, field)) /* those are compared first */
+	if (action_key_has_field(action, field)) /* those are compared first */
 		return refuse_key(field, found->mem);
 	field = name_differences(&input, field, found->mem);
 	decision->difference = arena_printf(

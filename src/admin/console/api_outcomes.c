@@ -112,8 +112,7 @@ static void write_counts(struct json_writer *json, const uint64_t counts[OUTCOME
 	for (int i = OUTCOME_CREATED; i < OUTCOME_COUNT; i++) {
 		if (!counts[i])
 			continue;
-		json_name(json, outcome_name((enum outcome)i));
-		json_integer(json, (int64_t)counts[i]);
+		json_put_integer(json, outcome_name((enum outcome)i), (int64_t)counts[i]);
 	}
 	json_close_object(json);
 }
@@ -121,14 +120,12 @@ static void write_counts(struct json_writer *json, const uint64_t counts[OUTCOME
 static void write_bucket(struct json_writer *json, const struct bucket *bucket)
 {
 	json_open_object(json);
-	json_name(json, "at");
-	json_time(json, bucket->number * BUCKET_S * 1000);
+	json_put_time(json, "at", bucket->number * BUCKET_S * 1000);
 	json_name(json, "counts");
 	write_counts(json, bucket->counts);
 	json_name(json, "held");
 	write_counts(json, bucket->held);
-	json_name(json, "failed");
-	json_integer(json, (int64_t)bucket->failed);
+	json_put_integer(json, "failed", (int64_t)bucket->failed);
 	json_close_object(json);
 }
 
@@ -139,18 +136,13 @@ static void answer(struct api_call *call, struct outcomes *outcomes, int64_t hou
 	struct buf body;
 
 	look(outcomes);
-	api_json_begin(&json, &body);
-	json_open_object(&json);
-	json_name(&json, "since");
-	json_time(&json, outcomes->since_ms);
-	json_name(&json, "from");
-	json_time(&json, first * BUCKET_S * 1000);
+	json_begin_object(&json, &body, API_ANSWER_MAX);
+	json_put_time(&json, "since", outcomes->since_ms);
+	json_put_time(&json, "from", first * BUCKET_S * 1000);
 	if (outcomes->gate->peers)
 		json_put_time(&json, "local_since", outcomes->started_ms);
-	json_name(&json, "bucket_seconds");
-	json_integer(&json, BUCKET_S);
-	json_name(&json, "buckets");
-	json_open_array(&json);
+	json_put_integer(&json, "bucket_seconds", BUCKET_S);
+	json_put_array(&json, "buckets");
 	for (int64_t number = first; number <= now; number++) {
 		const struct bucket *bucket = &outcomes->buckets[(uint64_t)number % BUCKETS];
 

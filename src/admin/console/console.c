@@ -30,11 +30,9 @@ static const struct embedded_file *find(struct str name)
 /* A list of tags, or "*" (RFC 9110 § 13.1.2); ours are quoted, so one is not found in another. */
 static bool is_known(const struct exchange *exchange, const char *etag)
 {
-	const struct http_field *field = http_field_find(
-		exchange->request.fields, exchange->request.field_count, STR("If-None-Match"));
-	struct str rest = field ? field->value : STR(""), tag;
+	struct str rest = http_request_value(&exchange->request, STR("If-None-Match")), tag;
 
-	while (field && str_split(&rest, ',', &tag)) {
+	while (rest.len && str_split(&rest, ',', &tag)) {
 		tag = str_trim(tag);
 		if (str_starts_with(tag, STR("W/")))
 			tag = str_from_index(tag, 2);

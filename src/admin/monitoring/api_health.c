@@ -26,7 +26,7 @@ void api_ready(struct api_call *call)
 
 	/* The CLI is no balancer. Several interleave, so the estimate falls slowly. */
 	if (!gate->stopping_ms &&
-	    !headers_value(&call->exchange->request, STR("Authorization")).len) {
+	    !http_request_value(&call->exchange->request, STR("Authorization")).len) {
 		if (gate->checked_ms && now_ms - gate->checked_ms < CHECK_MEMORY_MS)
 			gate->check_gap_ms =
 				MAX(now_ms - gate->checked_ms, gate->check_gap_ms * 7 / 8);
@@ -51,10 +51,8 @@ void api_list_pauses(struct api_call *call)
 	struct json_writer json;
 	struct buf body;
 
-	api_json_begin(&json, &body);
-	json_open_object(&json);
-	json_name(&json, "paused");
-	json_open_array(&json);
+	json_begin_object(&json, &body, API_ANSWER_MAX);
+	json_put_array(&json, "paused");
 	for (struct upstream_pause *it = pauses_first(call->admin->gate); it; it = it->next) {
 		if (!it->counters[PAUSE_ACTIVE])
 			continue;
@@ -79,8 +77,7 @@ static void write_refused_reloads(struct json_writer *json, const struct api_cal
 	size_t count = refused_reloads(call->admin->gate, files);
 	bool sees_all = !api_scope(call).len;
 
-	json_name(json, "refused_reloads");
-	json_open_array(json);
+	json_put_array(json, "refused_reloads");
 	for (size_t i = 0; i < count; i++) {
 		json_open_object(json);
 		json_put_time(json, "at", files[i].refusal->at_ms);
@@ -98,16 +95,13 @@ void api_list_warnings(struct api_call *call)
 	struct json_writer json;
 	struct buf body;
 
-	api_json_begin(&json, &body);
-	json_open_object(&json);
-	json_name(&json, "shared_results");
-	json_open_array(&json);
+	json_begin_object(&json, &body, API_ANSWER_MAX);
+	json_put_array(&json, "shared_results");
 	for (size_t i = 0; i < count; i++) {
 		json_open_object(&json);
 		json_pair(&json, "action", str_from(shared[i].action));
 		json_put_time(&json, "last", shared[i].last_ms);
-		json_name(&json, "count");
-		json_integer(&json, shared[i].count);
+		json_put_integer(&json, "count", shared[i].count);
 		json_close_object(&json);
 	}
 	json_close_array(&json);
@@ -169,20 +163,15 @@ void api_list_endpoints(struct api_call *call)
 	struct json_writer json;
 	struct buf body;
 
-	api_json_begin(&json, &body);
-	json_open_object(&json);
-	json_name(&json, "endpoints");
-	json_open_array(&json);
+	json_begin_object(&json, &body, API_ANSWER_MAX);
+	json_put_array(&json, "endpoints");
 	for (size_t i = 0; i < count; i++) {
 		json_open_object(&json);
-		json_name(&json, "method");
-		json_text(&json, endpoints[i].method);
-		json_name(&json, "path");
-		json_text(&json, endpoints[i].path);
-		json_name(&json, "power");
-		json_text(&json, endpoints[i].is_open ? NULL : api_power_name(endpoints[i].power));
-		json_name(&json, "summary");
-		json_text(&json, endpoints[i].summary);
+		json_put_c_text(&json, "method", endpoints[i].method);
+		json_put_c_text(&json, "path", endpoints[i].path);
+		json_put_c_text(&json, "power",
+				endpoints[i].is_open ? NULL : api_power_name(endpoints[i].power));
+		json_put_c_text(&json, "summary", endpoints[i].summary);
 		json_close_object(&json);
 	}
 	json_close_array(&json);

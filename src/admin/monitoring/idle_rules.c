@@ -130,23 +130,19 @@ void idle_rules_write(const struct gate *gate, struct json_writer *json)
 	struct loaded_files all = {0};
 
 	find_files(gate, &all);
-	json_name(json, "unmatched_actions");
-	json_open_array(json);
+	json_put_array(json, "unmatched_actions");
 	for (size_t i = 0; i < all.count; i++)
 		write_unmatched(gate, &all.files[i], json);
 	json_close_array(json);
-	json_name(json, "unchecked_servers");
-	json_open_array(json);
+	json_put_array(json, "unchecked_servers");
 	for (size_t i = 0; gate->overrides.is_background && i < all.count; i++)
 		write_unchecked(gate, &all.files[i], json);
 	json_close_array(json);
-	json_name(json, "run_only_servers");
-	json_open_array(json);
+	json_put_array(json, "run_only_servers");
 	for (size_t i = 0; gate->overrides.is_background && i < all.count; i++)
 		write_run_only(gate, &all.files[i], json);
 	json_close_array(json);
-	json_name(json, "edited_files");
-	json_open_array(json);
+	json_put_array(json, "edited_files");
 	for (const struct loaded_file *file = all.files; file < all.files + all.count; file++) {
 		if (!file->is_in_use || !settings_file_has_changed(file->settings, file->path))
 			continue;

@@ -8,6 +8,14 @@
 enum { TABLE_BYTES_MAX = 4 * 1024 * 1024, OUTPUT_MAX = 32 * 1024 * 1024, RECENT_PAGES = 10 };
 enum { DECISION_MAX = 64 * 1024 };
 
+void admin_show(const struct command_call *call, struct admin_client *client, admin_print *print)
+{
+	if (admin_wants_json(call))
+		admin_print_json(client);
+	else
+		print(call, client);
+}
+
 /* With an `id`, `target` is the part of the path after it. */
 static int call_once(const struct command_call *call, const char *method, char *id,
 		     struct str target, struct str body, admin_print *print)
@@ -21,10 +29,8 @@ static int call_once(const struct command_call *call, const char *method, char *
 	}
 	if (r == EXIT_DONE)
 		r = admin_ask(&client, method, target, body);
-	if (r == EXIT_DONE && admin_wants_json(call))
-		admin_print_json(&client);
-	else if (r == EXIT_DONE)
-		print(call, &client);
+	if (r == EXIT_DONE)
+		admin_show(call, &client, print);
 	admin_client_close(&client);
 	return r;
 }
@@ -61,15 +67,11 @@ int admin_decide(const struct command_call *call, const char *verb, const char *
 	struct json_writer json;
 	struct buf body;
 
-	buf_init(&body, DECISION_MAX);
-	json_writer_init(&json, &body);
-	json_open_object(&json);
+	json_begin_object(&json, &body, DECISION_MAX);
 	if (why)
 		json_pair(&json, "why", str_from(why));
-	if (flag) {
-		json_name(&json, flag);
-		json_boolean(&json, true);
-	}
+	if (flag)
+		json_put_boolean(&json, flag, true);
 	json_close_object(&json);
 	return admin_call_operation(call, call->operands[0], str_from(verb), &body, print);
 }

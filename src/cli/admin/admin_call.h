@@ -13,6 +13,9 @@
 /* Shows the answer that `client` has to a person. */
 typedef void admin_print(const struct command_call *call, struct admin_client *client);
 
+/* Shows it by `print`, or as JSON under --json. */
+void admin_show(const struct command_call *call, struct admin_client *client, admin_print *print);
+
 /* Ask as admin_ask() does, and show the answer by `print`. */
 int admin_call(const struct command_call *call, const char *method, struct str target,
 	       struct str body, admin_print *print);

@@ -152,11 +152,7 @@ static int read_private(const char *file, bool is_named, struct arena *mem, stru
 
 static bool is_visible(struct str text)
 {
-	for (size_t i = 0; i < text.len; i++) {
-		if (text.at[i] <= ' ' || text.at[i] > '~')
-			return false;
-	}
-	return text.len > 0;
+	return text.len && str_is_within(text, '!', '~');
 }
 
 /* What the credential came in, a whole line or not. */
@@ -463,17 +459,4 @@ void admin_print_json(const struct admin_client *client)
 	fwrite(out.at, 1, out.len, stdout);
 	fputc('\n', stdout);
 	buf_fini(&out);
-}
-
-void admin_append_encoded(struct buf *out, struct str text)
-{
-	for (size_t i = 0; i < text.len; i++) {
-		char c = text.at[i];
-
-		if ((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-		    c == '-' || c == '.' || c == '_' || c == '~')
-			buf_append_byte(out, c);
-		else
-			buf_printf(out, "%%%02X", (uint8_t)c);
-	}
 }

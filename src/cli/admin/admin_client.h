@@ -86,7 +86,4 @@ int admin_ask_readiness(struct admin_client *client, struct str *out_problem);
 /* The last answer's JSON on stdout, as it came but for controls a terminal would obey. */
 void admin_print_json(const struct admin_client *client);
 
-/* Append `text` percent-encoded, all but RFC 3986's unreserved characters. */
-void admin_append_encoded(struct buf *out, struct str text);
-
 #endif

@@ -9,6 +9,7 @@
 #include "cli/command.h"
 #include "cli/view/op_view.h"
 #include "core/caller.h"
+#include "core/text.h"
 
 #include <stdlib.h>
 
@@ -51,8 +52,7 @@ static void write_text(struct json_writer *json, const char *name, const char *t
 {
 	if (!text)
 		return;
-	json_name(json, name);
-	json_text(json, text);
+	json_put_c_text(json, name, text);
 }
 
 static void write_actions(struct json_writer *json, const char *names)
@@ -61,8 +61,7 @@ static void write_actions(struct json_writer *json, const char *names)
 
 	if (!names)
 		return;
-	json_name(json, "actions");
-	json_open_array(json);
+	json_put_array(json, "actions");
 	while (str_split(&rest, ',', &name))
 		json_string(json, str_trim(name));
 	json_close_array(json);
@@ -81,10 +80,8 @@ static void write_wish(const struct command_call *call, struct buf *body)
 	write_text(&json, "label", call->options[CREATE_LABEL]);
 	write_text(&json, "expires_in", call->options[CREATE_EXPIRES]);
 	write_actions(&json, call->options[CREATE_ACTIONS]);
-	if (call->options[CREATE_ALL_ACCOUNTS]) {
-		json_name(&json, "all_accounts");
-		json_boolean(&json, true);
-	}
+	if (call->options[CREATE_ALL_ACCOUNTS])
+		json_put_boolean(&json, "all_accounts", true);
 	json_close_object(&json);
 }
 
@@ -115,10 +112,7 @@ static int run_create(const struct command_call *call)
 static const struct command command_create = {
 	.name = "key create",
 	.summary = "creates an API key and prints it once",
-	.usage = "[--account ACCOUNT] [--agent NAME] [--role ROLE]\n"
-		 "           [--actions NAMES] [--expires DURATION] [--all-accounts] [--label "
-		 "TEXT]\n"
-		 "           [--task ID] [--json]",
+	.usage = "[--account ACCOUNT] [--agent NAME] [--role ROLE] [OPTIONS]",
 	.text = "An agent's API key works on the data and proxy listeners. API keys of the same\n"
 		"account share idempotency keys and operations; accounts are isolated. Other "
 		"roles\n"
@@ -256,11 +250,9 @@ static int run_revoke(const struct command_call *call)
 
 	buf_init(&target, TARGET_MAX);
 	buf_append_str(&target, STR("/api/keys/"));
-	admin_append_encoded(&target, str_from(call->operands[0]));
+	text_append_encoded(&target, str_from(call->operands[0]));
 	buf_append_str(&target, STR("/revoke"));
-	buf_init(&body, BODY_MAX);
-	json_writer_init(&json, &body);
-	json_open_object(&json);
+	json_begin_object(&json, &body, BODY_MAX);
 	write_text(&json, "why", call->options[REVOKE_WHY]);
 	json_close_object(&json);
 	if (target.is_spoiled) {
@@ -305,7 +297,7 @@ static int run_remove(const struct command_call *call)
 
 	buf_init(&target, TARGET_MAX);
 	buf_append_str(&target, STR("/api/keys/"));
-	admin_append_encoded(&target, str_from(call->operands[0]));
+	text_append_encoded(&target, str_from(call->operands[0]));
 	if (target.is_spoiled)
 		r = command_misused(call->command,
 				    "invalid key ID: expected key_ followed by 16 characters");

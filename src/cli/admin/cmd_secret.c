@@ -127,8 +127,7 @@ static bool write_body(struct str value, struct arena *mem, struct buf *body)
 	}
 	json_writer_init(&json, body);
 	json_open_object(&json);
-	json_name(&json, "value");
-	json_string(&json, value);
+	json_pair(&json, "value", value);
 	json_close_object(&json);
 	if (!body->is_spoiled &&
 	    json_read(buf_str(body), &json_limits_default, mem, &read, &error) == 0 &&

@@ -207,7 +207,7 @@ static void write_full_cap(const struct json_value *cap, struct arena *mem, stru
 static int write_full_caps(struct admin_client *client, struct buf *text, struct json_writer *json)
 {
 	struct arena *mem = &client->mem;
-	struct str next = STR(""), shown;
+	struct str next = STR("");
 	long long count = 0;
 	int r = EXIT_DONE;
 
@@ -222,13 +222,10 @@ static int write_full_caps(struct admin_client *client, struct buf *text, struct
 
 			if (!op_is_true(cap, "full") || count++ >= FULL_CAPS_MAX)
 				continue;
-			if (count == 1) {
-				json_name(json, "full_caps");
-				json_open_array(json);
-			}
+			if (count == 1)
+				json_put_array(json, "full_caps");
 			write_full_cap(cap, mem, text);
-			if (json_canonical_str(cap, mem, &shown) == 0)
-				json_raw(json, shown);
+			json_tree(json, cap, mem);
 		}
 		next = caps ? op_member_text(client->json, "next", mem) : STR("");
 	}
@@ -306,8 +303,7 @@ static int write_report(struct admin_client *client, struct str problem, struct 
 		op_append_fact(
 			text, pending[i].title,
 			arena_printf(&client->mem, "%lld", count > unsent ? count - unsent : 0));
-		json_name(json, pending[i].state);
-		json_integer(json, count);
+		json_put_integer(json, pending[i].state, count);
 		if (count && strcmp(pending[i].state, "awaiting_approval") == 0)
 			op_append_fact(text, "",
 				       arena_printf(&client->mem, "Run counterfoil approve%s",

@@ -104,14 +104,10 @@ static void write_difference(const char *id, const struct audit_difference *diff
 
 	json_writer_init(&json, out);
 	json_open_object(&json);
-	json_name(&json, "operation");
-	json_text(&json, id);
-	json_name(&json, "differs");
-	json_text(&json, difference->what);
-	json_name(&json, "log");
-	json_string(&json, difference->in_log);
-	json_name(&json, "store");
-	json_string(&json, difference->in_store);
+	json_put_c_text(&json, "operation", id);
+	json_put_c_text(&json, "differs", difference->what);
+	json_pair(&json, "log", difference->in_log);
+	json_pair(&json, "store", difference->in_store);
 	json_close_object(&json);
 }
 

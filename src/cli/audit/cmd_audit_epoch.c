@@ -50,22 +50,9 @@ static int run_where(const struct command_call *call, int first_option,
 	return status;
 }
 
-/* The epoch that the answer is about; -1: it says none. */
-static long long epoch_of(const struct admin_client *client)
-{
-	const struct json_value *epoch = json_member(client->json, STR("epoch"));
-	int64_t number;
-
-	return epoch && epoch->type == JSON_NUMBER && json_number_to_i64(&epoch->number, &number)
-		       ? number
-		       : -1;
-}
-
 static void begin_body(struct json_writer *json, struct buf *body)
 {
-	buf_init(body, EPOCH_BODY_MAX);
-	json_writer_init(json, body);
-	json_open_object(json);
+	json_begin_object(json, body, EPOCH_BODY_MAX);
 }
 
 static void end_body(struct json_writer *json, const char *why)
@@ -97,7 +84,7 @@ static int rotate_here(const struct command_call *call, const struct data_place 
 static void print_begun(const struct command_call *call, struct admin_client *client)
 {
 	printf("epoch %lld has begun; the previous key signs its last checkpoint and is erased\n",
-	       epoch_of(client));
+	       (long long)json_member_integer(client->json, "epoch", -1));
 }
 
 static int rotate_there(const struct command_call *call)
@@ -147,7 +134,7 @@ static int erase_here(const struct command_call *call, const struct data_place *
 static void print_erased(const struct command_call *call, struct admin_client *client)
 {
 	printf("the data key of epoch %lld is erased here; erase any backup copies yourself\n",
-	       epoch_of(client));
+	       (long long)json_member_integer(client->json, "epoch", -1));
 }
 
 static int erase_there(const struct command_call *call)
@@ -158,10 +145,8 @@ static int erase_there(const struct command_call *call)
 
 	require(read_epoch(call, &epoch));
 	begin_body(&json, &body);
-	json_name(&json, "epoch");
-	json_integer(&json, (int64_t)epoch);
-	json_name(&json, "prune");
-	json_boolean(&json, call->options[ERASE_PRUNE] != NULL);
+	json_put_integer(&json, "epoch", (int64_t)epoch);
+	json_put_boolean(&json, "prune", call->options[ERASE_PRUNE] != NULL);
 	end_body(&json, call->options[ERASE_WHY]);
 	return admin_call_take_body(call, STR("/api/audit/erase"), &body, print_erased);
 }

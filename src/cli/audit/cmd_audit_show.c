@@ -440,10 +440,7 @@ static int run_export(const struct command_call *call)
 const struct command command_audit_show = {
 	.name = "audit show",
 	.summary = "prints audit log entries, one per line",
-	.usage = "[DIR | --data DIR] [--op OP] [--token T] [--account A] [--agent A]\n"
-		 "           [--credential C] [--task T] [--fingerprint F] [--event E]\n"
-		 "           [--run R] [--reference R] [--since TIME] [--until TIME] [--json]\n"
-		 "           [--config FILE]",
+	.usage = "[DIR | --data DIR] [OPTIONS]",
 	.text = "DIR is the data directory (default counterfoil-data). Entries are decrypted with\n"
 		"the master key; pass --config FILE if the configuration sets master_key. Only\n"
 		"published files are read, so the gateway can keep running, and entries after the\n"

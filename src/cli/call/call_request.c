@@ -8,6 +8,7 @@
 #include "cli/call/call_request.h"
 
 #include "base/text_file.h"
+#include "core/text.h"
 #include <stdlib.h>
 
 #define CREDENTIAL_VARIABLE "COUNTERFOIL_CREDENTIAL"
@@ -171,21 +172,14 @@ static int read_secret_file(const char *path, struct arena *mem, struct str *out
 
 /* -- headers ------------------------------------------------------------------------- */
 
-static bool is_name_byte(char c)
-{
-	return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-	       (c && strchr("!#$%&'*+-.^_`|~", c)); /* RFC 9110 § 5.6.2 */
-}
-
 /* One "Name: value". */
 static int add_header(const struct command_call *call, struct str line, struct buf *out)
 {
 	size_t colon = str_find(line, ':');
-	bool is_fine = colon > 0 && colon < line.len;
+	bool is_fine = colon < line.len && text_is_token(str_of(line.at, colon));
 
-	for (size_t i = 0; i < line.len && is_fine; i++)
-		is_fine = i < colon ? is_name_byte(line.at[i])
-				    : (unsigned char)line.at[i] >= ' ' || line.at[i] == '\t';
+	for (size_t i = colon; i < line.len && is_fine; i++)
+		is_fine = (unsigned char)line.at[i] >= ' ' || line.at[i] == '\t';
 	if (!is_fine)
 		return command_misused(call->command,
 				       "invalid header \"%.*s\": expected \"Name: value\"",
@@ -219,10 +213,7 @@ static int add_credential(const struct command_call *call, struct str credential
 
 	credential = str_trim(text_file_secret(credential));
 	has_scheme = str_find(credential, ' ') < credential.len;
-	for (size_t i = 0; i < credential.len; i++)
-		if ((unsigned char)credential.at[i] < ' ' || credential.at[i] > '~')
-			credential.len = 0;
-	if (!credential.len)
+	if (!credential.len || !str_is_within(credential, ' ', '~'))
 		return command_misused(call->command,
 				       "the credential is empty, or not one line of visible text");
 	if (web_header(buf_str(out), STR("Authorization")).len)

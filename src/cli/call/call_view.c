@@ -85,12 +85,9 @@ static void write_entry(struct json_writer *json, const struct journal_entry *en
 	json_put_text(json, "state", str_from(entry_state_text(entry->state)));
 	json_put_text(json, "outcome", entry->outcome);
 	json_put_text(json, "operation", entry->operation);
-	json_name(json, "current");
-	json_boolean(json, entry->is_current);
-	json_name(json, "under_way");
-	json_boolean(json, entry->is_owner_alive);
-	json_name(json, "gate");
-	json_boolean(json, entry->is_gate);
+	json_put_boolean(json, "current", entry->is_current);
+	json_put_boolean(json, "under_way", entry->is_owner_alive);
+	json_put_boolean(json, "gate", entry->is_gate);
 	json_put_integer(json, "attempts", entry->attempts);
 	json_put_time(json, "created", entry->created_ms);
 	json_put_time(json, "changed", entry->changed_ms);
@@ -105,8 +102,7 @@ static bool print_list_json(const struct journal_entry *entries, size_t count)
 
 	object_begin(&object);
 	json_open_object(json);
-	json_name(json, "entries");
-	json_open_array(json);
+	json_put_array(json, "entries");
 	for (size_t i = 0; i < count; i++) {
 		json_open_object(json);
 		write_entry(json, &entries[i]);
@@ -166,8 +162,7 @@ static bool print_entry_json(const struct journal_entry *entry, const struct jou
 	json_open_object(json);
 	write_entry(json, entry);
 	result_json_answer(json, &entry->answer);
-	json_name(json, "events");
-	json_open_array(json);
+	json_put_array(json, "events");
 	for (size_t i = 0; i < count; i++) {
 		json_open_object(json);
 		json_put_time(json, "at", events[i].at_ms);

@@ -243,9 +243,7 @@ static int acknowledge(const struct command_call *call, const struct data_place 
 			print_acknowledged(call, was_held);
 		return status;
 	}
-	buf_init(&body, BODY_MAX);
-	json_writer_init(&json, &body);
-	json_open_object(&json);
+	json_begin_object(&json, &body, BODY_MAX);
 	if (why)
 		json_pair(&json, "why", str_from(why));
 	json_close_object(&json);

@@ -301,7 +301,7 @@ static void print_drills(const struct init_writes *all, struct str file, char *c
 		    command);
 	if (!is_brief)
 		puts(has_probe ? "The skipped cases test the probe, and need a --reset "
-				 "(docs/reference/init.md)."
+				 "(docs/reference/run.md)."
 			       : "If a second run would make other writes, add --reset to restore "
 				 "the test data.");
 }

@@ -8,6 +8,10 @@
 
 #include <sys/param.h>
 
+#define WHICH_KIND                                                                                 \
+	"Must it happen only (o)nce, is a repeat (h)armless, does it only (r)ead,\n  or (s)kip "   \
+	"it? "
+
 enum { ROUTE_MAX = 64 * 1024 };
 
 static bool matches(const struct init_answer *answer, const struct traced_request *request,
@@ -321,6 +325,12 @@ void init_print_heading(const struct init_write *write)
 	fprintf(stderr, " (fields: %s)\n", write->fields.len ? write->fields.at : "none");
 }
 
+/* As under `run --profile` without a file. A write with a key is protected by that key. */
+static bool is_once_by_default(const struct traced_request *request)
+{
+	return request->action.len && request->has_probe && !request->has_client_key;
+}
+
 static bool ask_choice(struct init_choices *choices, struct init_write *write)
 {
 	static const char *const words[] = {[MARKED_NOTHING] = "skip",
@@ -328,14 +338,17 @@ static bool ask_choice(struct init_choices *choices, struct init_write *write)
 					    [MARKED_IDEMPOTENT] = "harmless",
 					    [MARKED_READ] = "read"};
 	size_t count = sizeof(words) / sizeof(words[0]), i = count;
+	bool is_once = is_once_by_default(write->request);
 	char line[INIT_LINE_SIZE];
 
 	init_print_heading(write);
 	while (i == count) {
-		if (!init_ask("Must it happen only (o)nce, is a repeat (h)armless, does it only "
-			      "(r)ead,\n  or (s)kip it? [s]",
-			      line))
+		if (!init_ask(is_once ? WHICH_KIND "[once, per content]" : WHICH_KIND "[s]", line))
 			return false;
+		if (is_once && !str_trim(str_from(line)).len) {
+			write->choice = MARKED_NAMED;
+			return !read_typed_key(choices, write, STR("per content"));
+		}
 		i = 0;
 		while (i < count &&
 		       !str_starts_with_nocase(str_from(words[i]), str_trim(str_from(line))))

@@ -12,7 +12,7 @@
 #include <sys/param.h>
 
 #define SUGGESTED   INIT_FINISH_SUGGESTED
-#define TRY_ANOTHER "keep this rule, or try another --search (docs/reference/search.md)"
+#define TRY_ANOTHER "keep this rule, or try another --search (docs/reference/probes.md)"
 #define ADD_FINISH                                                                                 \
 	"a missing write is made only if its client retries. Unless a late one can do harm, add "  \
 	"--finish " SUGGESTED
@@ -122,7 +122,7 @@ void init_recovery_advise(const struct init_write *write, enum search_proof proo
 		if (!is_tool)
 			init_note(write,
 				  write->notes->is_collecting ? "a lost write needs a retry or "
-								"--finish (docs/reference/init.md)"
+								"--finish (docs/reference/run.md)"
 				  : has_long_period(write)    ? ADD_FINISH
 							      : ADD_FINISH
 					  ". That needs `for " SUGGESTED
@@ -136,7 +136,7 @@ void init_recovery_advise(const struct init_write *write, enum search_proof proo
 		proof && write->notes->is_collecting ? TRY_ANOTHER
 		: proof ? "a write that never arrived waits for an operator. Either " TRY_ANOTHER
 			: "no probe, so an unknown outcome waits for an operator. Either keep this "
-			  "rule, or add a --search (docs/reference/search.md)",
+			  "rule, or add a --search (docs/reference/probes.md)",
 		arena_printf(mem, "--protect %s --search %s%s%s",
 			     SHELL_WORD(rule_of(write, "", mem)), SHELL_WORD(search_of(write, mem)),
 			     rule_allows_equal_writes(key) ? " --marker FIELD" : "",

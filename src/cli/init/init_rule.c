@@ -352,8 +352,8 @@ void init_rule_write(const struct init_rule *rule, struct str parameters, struct
 		buf_printf(out, "for: %.*s}\n", STR_ARG(duration));
 	else if (rule->hold.len)
 		buf_printf(out,
-			   "per: content, %s%.*s%shold: %.*s}   # then an unknown write's retry is "
-			   "sent, and may repeat it\n",
+			   "per: content, %s%.*s%shold: %.*s}   # if the outcome is unknown, a "
+			   "retry after this wait is sent, and may write twice\n",
 			   rule->duration.len ? "for: " : "",
 			   STR_ARG(rule->duration.len ? duration : STR("")),
 			   rule->duration.len ? ", " : "", STR_ARG(rule->hold));

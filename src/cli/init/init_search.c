@@ -643,7 +643,7 @@ static void state_limits(const struct attempt *it)
 			  it->values.tested);
 	init_note(write,
 		  "a record that the search hides, such as a draft or a closed item, can be "
-		  "written twice (docs/reference/search.md)",
+		  "written twice (docs/reference/probes.md)",
 		  STR(""));
 	if (is_scan(it) && !template_has(search, STR(TEMPLATE_SINCE)) &&
 	    !template_has(search, STR(TEMPLATE_SINCE_UNIX)) &&
@@ -670,7 +670,7 @@ static void warn(struct attempt *it)
 	if (sent->marker == TRACED_COMMENT)
 		init_note(write,
 			  write->notes->is_collecting
-				  ? "warning: readers may see the marker (docs/reference/search.md)"
+				  ? "warning: readers may see the marker (docs/reference/probes.md)"
 				  : "warning: in plain text, readers see the marker, an HTML "
 				    "comment. If the API limits the text's length, set "
 				    "marker.max_length",

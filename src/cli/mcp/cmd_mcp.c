@@ -56,7 +56,9 @@ static const struct command_option options[] = {
 	 "intercept the server's requests to this host, on\n"
 	 "every port or as NAME:PORT",
 	 .is_list = true},
-	{"--approve", "PATTERN", "require approval for tools that match this glob",
+	{"--approve", "PATTERN",
+	 "reject calls of tools that match this glob, until\n"
+	 "their action has approval: {when: always}",
 	 .is_list = true},
 	{"--config", "FILE", "the file that declares the writes"},
 	{"--data", "DIR",

@@ -41,7 +41,9 @@ enum {
 static const struct command_option options[] = {
 	{"--dry-run", NULL, "list the changes without making them"},
 	{"--yes", NULL, "do not ask before changing the files that were found"},
-	{"--approve", "PATTERN", "require approval for tools that match this glob",
+	{"--approve", "PATTERN",
+	 "reject calls of tools that match this glob, until\n"
+	 "their action has approval: {when: always}",
 	 .is_list = true},
 	{"--config", "FILE",
 	 "start every server with this file, which declares\n"
@@ -375,6 +377,8 @@ static int handle_files(const struct command_call *call, const struct install_of
 		handle_file(&installer, NULL, call->operands[i]);
 	if (!call->operand_count)
 		status = handle_found_files(&installer, !is_dry_run && !call->options[OPTION_YES]);
+	settings_free(installer.coverage.own.settings);
+	settings_free(installer.remains.config.settings);
 	if (status != EXIT_DONE)
 		return status;
 	if (rewrite.program && (installer.servers[REWRITE_PROTECTED] || installer.has_wrapper))

@@ -5,6 +5,7 @@
 #include "cli/mcp/entry_variables.h"
 
 #include "cli/mcp/host_entries.h"
+#include "cli/serve/mcp_config.h"
 #include "mcp/install/document.h"
 #include "mcp/install/host_file.h"
 
@@ -44,10 +45,14 @@ static void add_names(void *owner, const struct rewrite_entry *entry)
 	}
 }
 
-static void search_file(void *search, const char *host, const char *path)
+/* `host` is NULL for the file that the entry names, which is usually a known host's too. */
+static void search_file(void *owner, const char *host, const char *path)
 {
+	struct search *search = owner;
 	struct host_file file;
 
+	if (host && search->host_file && mcp_is_same_file(path, search->host_file))
+		return;
 	if (!host_file_read(path, &file))
 		host_entries_visit(path, buf_str(&file.content), add_names, search);
 	host_file_fini(&file);

@@ -2,7 +2,6 @@
 #include "cli/mcp/install_coverage.h"
 
 #include "cli/mcp/host_entries.h"
-#include "cli/serve/mcp_config.h"
 #include "config/mcp.h"
 #include "config/version.h"
 #include "mcp/install/document.h"
@@ -72,8 +71,6 @@ const char *install_coverage_check(struct install_coverage *coverage, const stru
 	const struct settings_mcp_server *server =
 		given ? settings_mcp_server(given, entry->server) : NULL;
 	bool is_by_hand = entry->change == REWRITE_KEPT && !entry->is_installed;
-	struct settings *own;
-	const char *gap;
 
 	if (server && server - given->mcp.servers < COVERAGE_SERVERS_MAX)
 		coverage->has_entry[server - given->mcp.servers] = true;
@@ -90,10 +87,7 @@ const char *install_coverage_check(struct install_coverage *coverage, const stru
 		return find_gap(given, rewrite, entry);
 	if (!entry->config.len)
 		return "its wrapper has no file, so it does not start";
-	own = mcp_config_peek(entry->config.at, NULL);
-	gap = find_gap(own, rewrite, entry);
-	settings_free(own);
-	return gap;
+	return find_gap(mcp_config_peek_last(&coverage->own, entry->config.at), rewrite, entry);
 }
 
 void install_warn_of_replacement(const struct rewrite *rewrite, const struct rewrite_entry *entry)

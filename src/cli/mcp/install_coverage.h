@@ -3,7 +3,7 @@
 #ifndef CLI_MCP_INSTALL_COVERAGE_H
 #define CLI_MCP_INSTALL_COVERAGE_H
 
-#include "config/settings.h"
+#include "cli/serve/mcp_config.h"
 #include "mcp/install/rewrite.h"
 
 #define COVERAGE_NO_RULE "no action names this server"
@@ -13,6 +13,7 @@ enum { COVERAGE_SERVERS_MAX = 256 };
 struct install_coverage {
 	const struct settings *settings;      /* of --config; or NULL */
 	bool has_entry[COVERAGE_SERVERS_MAX]; /* for each of its servers */
+	struct mcp_config_last own;	      /* an entry's own file */
 };
 
 /* Notes an entry. If it is wrapped but not protected, returns the reason; otherwise NULL. */

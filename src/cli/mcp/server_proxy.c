@@ -2,6 +2,7 @@
 #include "cli/mcp/server_proxy.h"
 
 #include "cli/serve/mcp_config.h"
+#include "core/name_words.h"
 #include "proxy/process/enclosing.h"
 
 #include <stdlib.h>
@@ -70,6 +71,11 @@ static int copy_options(const struct command_call *call, struct command_call *ru
 	return status;
 }
 
+bool server_proxy_is_launcher(struct str program)
+{
+	return name_is_exactly_among(program, "ssh docker podman");
+}
+
 /* Such a server may still be reached in some set-ups, so this is no error. */
 static void warn_if_elsewhere(char *const *command)
 {
@@ -81,7 +87,7 @@ static void warn_if_elsewhere(char *const *command)
 	if (is_remote)
 		command_message("--profile and --host do not apply to a remote server, which calls "
 				"its API from another machine; its tool calls are still protected");
-	else if (strcmp(name, "docker") == 0 || strcmp(name, "podman") == 0)
+	else if (server_proxy_is_launcher(str_from(name)))
 		command_message(
 			"--profile and --host do not reach into a container; its tool calls "
 			"are still protected");

@@ -5,27 +5,22 @@
 #include "base/terminal.h"
 #include "cli/admin/admin_call.h"
 #include "cli/local_gateway.h"
-#include "cli/serve/mcp_config.h"
 #include "store/sqlite/look.h"
 
 #include <stdlib.h>
 
 /* As its wrapper chooses it. False: its file does not load. */
-static bool find_directory(const struct rewrite_entry *entry, char out[MCP_CONFIG_DATA_SIZE])
+static bool find_directory(const struct rewrite_entry *entry, struct mcp_config_last *config,
+			   char out[MCP_CONFIG_DATA_SIZE])
 {
 	struct str data = rewrite_option(entry, "--data");
-	struct settings *settings;
-	bool is_loaded;
 
-	if (data.len || !entry->config.len) {
-		data = data.len ? data : str_from(local_user_directory());
-		snprintf(out, MCP_CONFIG_DATA_SIZE, "%.*s", STR_ARG(data));
-		return true;
-	}
-	settings = mcp_config_peek(entry->config.at, out);
-	is_loaded = settings != NULL;
-	settings_free(settings);
-	return is_loaded;
+	if (!data.len && entry->config.len && !mcp_config_peek_last(config, entry->config.at))
+		return false;
+	if (!data.len)
+		data = str_from(entry->config.len ? config->data : local_user_directory());
+	snprintf(out, MCP_CONFIG_DATA_SIZE, "%.*s", STR_ARG(data));
+	return true;
 }
 
 void uninstall_remains_add(struct uninstall_remains *remains, const struct rewrite_entry *entry,
@@ -37,7 +32,7 @@ void uninstall_remains_add(struct uninstall_remains *remains, const struct rewri
 		buf_printf(listing,
 			   "    It still runs mcp-remote. If that replaced an entry with a "
 			   "url, put the old one back.\n");
-	if (!find_directory(entry, data)) {
+	if (!find_directory(entry, &remains->config, data)) {
 		buf_printf(listing, "    Its file does not load here, so its records and pending "
 				    "calls were not checked.\n");
 		return;

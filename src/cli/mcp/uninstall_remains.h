@@ -2,6 +2,7 @@
 #ifndef CLI_MCP_UNINSTALL_REMAINS_H
 #define CLI_MCP_UNINSTALL_REMAINS_H
 
+#include "cli/serve/mcp_config.h"
 #include "mcp/install/rewrite.h"
 
 #include <limits.h>
@@ -11,6 +12,7 @@ enum { REMAINS_DIRECTORIES_MAX = 16 };
 struct uninstall_remains {
 	char directories[REMAINS_DIRECTORIES_MAX][PATH_MAX]; /* those that exist, each once */
 	size_t count;
+	struct mcp_config_last config;
 };
 
 /* Notes an unwrapped entry's data directory, and appends lines about the entry itself. */

@@ -179,7 +179,7 @@ bool tool_choices_ask(struct found *found)
 		"Which must not run twice? (numbers, as in 1 3 5-8; Enter for none)";
 	const char *const questions[] = {
 		first,
-		"Which must also wait for your approval? (numbers; Enter for none)",
+		"Which must wait for your approval? (numbers; Enter for none)",
 	};
 	static struct tool_rule rules[2];
 	const struct offer offer = print_offer(found);
@@ -189,6 +189,9 @@ bool tool_choices_ask(struct found *found)
 		snprintf(first, sizeof(first),
 			 "Which must not run twice? (as in 1 3 5-8; 0 for none; Enter for %s%zu)",
 			 offer.suggested > 1 ? "1-" : "", offer.suggested);
+	if (offer.count)
+		puts("For ten minutes after a result, a rule refuses a repeat once, and then sends "
+		     "it.");
 	for (size_t i = 0; offer.count && i < 2; i++) {
 		const bool *chosen = ask_numbers(questions[i], offer.count, i ? 0 : offer.suggested,
 						 &found->editor.mem);

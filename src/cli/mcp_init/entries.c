@@ -20,17 +20,17 @@ struct reading {
 	size_t entry_count;
 	const char *real_path;
 	struct buf listing;
+	struct mcp_config_last config;
 };
 
-static bool has_profile(const struct rewrite_entry *entry, bool has_config)
+static bool has_profile(struct reading *reading, const struct rewrite_entry *entry, bool has_config)
 {
-	struct settings *settings = has_config ? mcp_config_peek(entry->config.at, NULL) : NULL;
+	const struct settings *settings =
+		has_config ? mcp_config_peek_last(&reading->config, entry->config.at) : NULL;
 	const struct settings_mcp_server *server =
 		settings ? settings_mcp_server(settings, entry->server) : NULL;
-	bool is_set = server && server->profile.len;
 
-	settings_free(settings);
-	return is_set || rewrite_option(entry, "--profile").len;
+	return (server && server->profile.len) || rewrite_option(entry, "--profile").len;
 }
 
 /* NULL without memory. */
@@ -51,7 +51,7 @@ static struct found_server *add_server(struct reading *reading, const struct rew
 	if (*link && !(*link)->config.len && has_config)
 		(*link)->config = editor_copy(&found->editor, entry->config);
 	if (*link)
-		(*link)->has_profile |= has_profile(entry, has_config);
+		(*link)->has_profile |= has_profile(reading, entry, has_config);
 	if (!reading->file->config.len && has_config)
 		reading->file->config = editor_copy(&found->editor, entry->config);
 	found->has_file_in_use |= has_config;
@@ -230,6 +230,7 @@ void found_add_file(void *owner, const char *host, const char *path)
 	reading.file->next = found->files;
 	found->files = reading.entry_count ? reading.file : found->files;
 	buf_fini(&reading.listing);
+	settings_free(reading.config.settings);
 	host_file_fini(&file);
 }
 

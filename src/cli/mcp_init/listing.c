@@ -207,11 +207,8 @@ static void report_failure(const struct job *job, struct str why, struct str log
 
 static bool can_declare(struct str name)
 {
-	for (size_t i = 0; i < name.len; i++) {
-		if (text_is_control(name.at[i]) || strchr("*?\t", name.at[i]))
-			return false;
-	}
-	return name.len && name.len <= MCP_TOOL_NAME_MAX;
+	return name.len && name.len <= MCP_TOOL_NAME_MAX && !str_has_control(name) &&
+	       !str_contains(name, STR("*")) && !str_contains(name, STR("?"));
 }
 
 static void add_tool(struct found_server *server, struct str definition, struct found *found)

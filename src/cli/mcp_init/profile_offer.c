@@ -15,7 +15,7 @@
 #include "core/text.h"
 #include "proxy/process/program.h"
 
-#define HOST_WORDS "host hostname domain url endpoint"
+#include <sys/param.h>
 
 enum { HINT_SIZE = 512 };
 
@@ -73,9 +73,9 @@ static size_t rank_mention(const struct found_server *server, struct str name)
 static bool read_host(struct str name, struct str value, struct host *out)
 {
 	if (!str_contains(value, STR("://")))
-		return name_has_word(name, HOST_WORDS) && host_read(value, out) &&
+		return name_has_word(name, "host") && host_read(value, out) &&
 		       (out->port || strchr(out->name, '.'));
-	if (name_has_word(name, "proxy registry index") || !program_next_url(&value, out))
+	if (name_has_word(name, "proxy") || !program_next_url(&value, out))
 		return false;
 	if (out->port == 80 || out->port == 443)
 		out->port = 0;
@@ -90,31 +90,32 @@ static const char *last_two_labels(const char *name)
 	return dot ? dot + 1 : name;
 }
 
-/* 0: it is no better than the profile's own host, which it may be a web address of. */
+/*
+ * 0: it is no better than the profile's own host, which it may be a web address of. 1: nothing says
+ * that it is the API's.
+ */
 static int rank_host(const struct profile *profile, struct str name, const struct host *host)
 {
-	bool is_named =
-		text_contains_nocase(name, profile->name) && name_has_word(name, HOST_WORDS);
+	bool is_named = text_contains_nocase(name, profile->name);
 	struct profile known;
 	struct host usual;
+	bool has_usual = host_read(profile_host(profile), &usual);
 
 	if (profile_for_host(str_from(host->name), &known))
 		return str_equal(known.name, profile->name) ? 2 + is_named : 0;
-	if (!host_read(profile_host(profile), &usual))
-		return is_named ? 3 : 1;
-	if (strcmp(last_two_labels(host->name), last_two_labels(usual.name)) == 0)
+	if (has_usual && strcmp(last_two_labels(host->name), last_two_labels(usual.name)) == 0)
 		return 0;
-	return is_named ? 3 : name_has_word(name, "api base host");
+	return is_named ? 3 : name_has_word(name, "host") ? 2 : !has_usual;
 }
 
-/* Searches the entry's own variables and its arguments. Empty if they name none. */
+/* Searches the entry's own variables and its arguments. Empty if they leave it open. */
 static struct str find_host(const struct found_offer *offer, struct arena *mem)
 {
 	struct str rest = offer->launch->record, word, option = STR(""), best = STR("");
 	char text[HOST_TEXT_SIZE];
 	bool is_command = false;
 	struct host host;
-	int best_rank = 1;
+	int best_rank = 0, rank;
 
 	for (; rest.len && str_split(&rest, '\0', &word); option = word) {
 		struct str name = str_cut(word, str_find(word, '='));
@@ -126,11 +127,15 @@ static struct str find_host(const struct found_offer *offer, struct arena *mem)
 			continue;
 		if (!has_name)
 			name = str_starts_with(option, STR("-")) ? option : STR("");
-		if (!read_host(name, has_name ? str_after(word, STR("=")) : word, &host) ||
-		    rank_host(&offer->profile, name, &host) < best_rank)
+		if (!read_host(name, has_name ? str_after(word, STR("=")) : word, &host))
 			continue;
-		best_rank = rank_host(&offer->profile, name, &host);
-		best = arena_str(mem, str_from(host_write(&host, 0, text)));
+		rank = rank_host(&offer->profile, name, &host);
+		host_write(&host, 0, text);
+		if (rank == 1 && best_rank == 1 && !str_equal(str_from(text), best))
+			best = STR("");
+		else if (rank && rank >= best_rank)
+			best = arena_str(mem, str_from(text));
+		best_rank = MAX(best_rank, rank);
 	}
 	return best;
 }

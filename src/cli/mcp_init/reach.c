@@ -1,7 +1,7 @@
 /* Inspects a running server's process (see reach.h). */
 #include "cli/mcp_init/reach.h"
 
-#include "core/name_words.h"
+#include "cli/mcp/server_proxy.h"
 #include "proxy/process/procfs.h"
 #include "proxy/process/program.h"
 
@@ -14,7 +14,6 @@
 
 #define MARK	      PROGRAM_HOOKS "check"
 #define HOOK_VARIABLE "COUNTERFOIL_HOOK=check"
-#define LAUNCHERS     "docker podman nerdctl ssh"
 #define GO_BUILD_INFO "\xff Go buildinf:"
 
 enum { PROCESSES_MAX = 64, TEXT_SIZE = 256 * 1024 };
@@ -97,7 +96,7 @@ enum reach reach_inspect(void)
 		return REACH_UNKNOWN;
 	/* Unlike the executable, this is the name of a script that stands for the launcher. */
 	own = procfs_read(pid, "comm", command, sizeof(command));
-	if (name_is_exactly_among(str_cut(own, str_find(own, '\n')), LAUNCHERS))
+	if (server_proxy_is_launcher(str_cut(own, str_find(own, '\n'))))
 		return REACH_ELSEWHERE;
 	own = procfs_read(pid, "environ", environment + sizeof(HOOK_VARIABLE),
 			  TEXT_SIZE - sizeof(HOOK_VARIABLE));

@@ -117,17 +117,12 @@ static void write_body(struct admin_client *client, const char *why, struct buf 
 {
 	struct json_writer writer;
 
-	buf_init(body, BODY_MAX);
-	json_writer_init(&writer, body);
-	json_open_object(&writer);
-	json_name(&writer, "fingerprint");
-	json_string(&writer, op_member_text(client->json, "fingerprint", &client->mem));
-	json_name(&writer, "question");
-	json_string(&writer, op_member_text(client->json, "question", &client->mem));
-	if (why) {
-		json_name(&writer, "why");
-		json_text(&writer, why);
-	}
+	json_begin_object(&writer, body, BODY_MAX);
+	json_pair(&writer, "fingerprint",
+		  op_member_text(client->json, "fingerprint", &client->mem));
+	json_pair(&writer, "question", op_member_text(client->json, "question", &client->mem));
+	if (why)
+		json_put_c_text(&writer, "why", why);
 	json_close_object(&writer);
 }
 

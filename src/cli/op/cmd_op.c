@@ -13,6 +13,7 @@
 #include "cli/view/pending_view.h"
 
 #include "cli/view/preview_view.h"
+#include "core/text.h"
 #include <strings.h>
 
 enum {
@@ -107,7 +108,7 @@ static void write_target(const char *path, const char *const *names, const char 
 		if (!values[i])
 			continue;
 		buf_printf(target, "%c%s=", separator, names[i]);
-		admin_append_encoded(target, str_from(values[i]));
+		text_append_encoded(target, str_from(values[i]));
 		separator = '&';
 	}
 }
@@ -252,10 +253,8 @@ static int run_list(const struct command_call *call)
 	r = admin_client_open(&client, call);
 	if (r == EXIT_DONE)
 		r = ask_until_found(&client, names, values);
-	if (r == EXIT_DONE && admin_wants_json(call))
-		admin_print_json(&client);
-	else if (r == EXIT_DONE)
-		print_list(call, &client);
+	if (r == EXIT_DONE)
+		admin_show(call, &client, print_list);
 	admin_client_close(&client);
 	return r;
 }
@@ -263,12 +262,7 @@ static int run_list(const struct command_call *call)
 static const struct command command_list = {
 	.name = "op list",
 	.summary = "lists operations, newest first",
-	.usage =
-		"[--state STATE] [--token TOKEN] [--task TASK] [--action NAME]\n"
-		"           [--reference TEXT] [--account ACCOUNT] [--business-key VALUE] [--run "
-		"RUN]\n"
-		"           [--needs-operator] [--held] [--refused] [--since TIME] [--until TIME]\n"
-		"           [--limit N] [--cursor CURSOR] [--json]",
+	.usage = "[--needs-operator] [OPTIONS]",
 	.text = "In a terminal, each write has one row, with the local time and a short ID: the\n"
 		"last eight characters of its ID. A pipe gets all columns and the full IDs.\n\n"
 		"Commands accept a short ID as OP if it is unique among the newest 2,000\n"
@@ -308,7 +302,7 @@ static int find_only(const struct command_call *call, struct admin_client *clien
 		return r;
 	buf_init(&target, TARGET_MAX);
 	buf_append_str(&target, STR("/api/operations?search="));
-	admin_append_encoded(&target, str_from(call->operands[0]));
+	text_append_encoded(&target, str_from(call->operands[0]));
 	r = target.is_spoiled ? command_misused(call->command, "OP is too long")
 			      : admin_ask(client, "GET", buf_str(&target), STR(""));
 	buf_fini(&target);
@@ -345,10 +339,8 @@ static int run_show(const struct command_call *call)
 		 wants_response ? "/response" : "");
 	if (r == EXIT_DONE)
 		r = admin_ask(&client, "GET", str_from(target), STR(""));
-	if (r == EXIT_DONE && admin_wants_json(call))
-		admin_print_json(&client);
-	else if (r == EXIT_DONE)
-		(wants_response ? print_response : admin_print_operation)(call, &client);
+	if (r == EXIT_DONE)
+		admin_show(call, &client, wants_response ? print_response : admin_print_operation);
 	admin_client_close(&client);
 	return r;
 }
@@ -486,9 +478,7 @@ static int run_reference(const struct command_call *call)
 	if (!call->options[0])
 		return command_misused(call->command,
 				       "--why is required: say where you found the reference");
-	buf_init(&body, BODY_MAX);
-	json_writer_init(&writer, &body);
-	json_open_object(&writer);
+	json_begin_object(&writer, &body, BODY_MAX);
 	json_pair(&writer, "reference", str_from(call->operands[1]));
 	json_pair(&writer, "why", str_from(call->options[0]));
 	json_close_object(&writer);

@@ -8,6 +8,7 @@
 #include "cli/op/explain_summary.h"
 #include "cli/op/explanation.h"
 #include "cli/view/op_view.h"
+#include "core/text.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -100,11 +101,11 @@ static struct str page_target(struct inquiry *inquiry, const char *list, const c
 
 	buf_init(&target, ADMIN_ANSWER_MAX);
 	buf_printf(&target, "/api/%s?limit=200&%s=", list, filter);
-	admin_append_encoded(&target, value);
+	text_append_encoded(&target, value);
 	buf_append_str(&target, account ? STR("&account=") : STR(""));
-	admin_append_encoded(&target, str_from(account));
+	text_append_encoded(&target, str_from(account));
 	buf_append_str(&target, cursor.len ? STR("&cursor=") : STR(""));
-	admin_append_encoded(&target, cursor);
+	text_append_encoded(&target, cursor);
 	if (strcmp(list, "audit") == 0 && inquiry->call->options[OPT_PROOF])
 		buf_append_str(&target, STR("&evidence=true"));
 	copy = arena_str(&inquiry->client.mem, buf_str(&target));
@@ -391,8 +392,7 @@ static int write_report(struct inquiry *inquiry, struct buf *out)
 
 	json_writer_init(&json, out);
 	json_open_object(&json);
-	json_name(&json, "operations");
-	json_open_array(&json);
+	json_put_array(&json, "operations");
 	for (size_t i = 0; r == EXIT_DONE && i < inquiry->count; i++) {
 		r = read_entries(inquiry, &inquiry->matches[i], &entries);
 		explanation_write(inquiry->matches[i].stored, &entries, mem, &json);

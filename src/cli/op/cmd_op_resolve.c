@@ -8,6 +8,7 @@
 #include "cli/op/resolve_prompt.h"
 #include "cli/view/pending_view.h"
 #include "cli/view/unknown_view.h"
+#include "core/text.h"
 
 #include <strings.h>
 #include <unistd.h>
@@ -147,8 +148,6 @@ static const char *check_interactive(const struct command_call *call)
 			       "--yes";
 	if (call->operand_count && has_filter(call))
 		return "give either operation IDs or filters";
-	if (call->options[OPT_STATE] && strcmp(call->options[OPT_STATE], "unknown") != 0)
-		return "--state must be unknown: no other operation can be resolved";
 	return reads_stdin(call) || (admin_wants_json(call) && !is_single(call))
 		       ? "--search cannot read IDs from standard input, and with --json needs one "
 			 "OP"
@@ -163,6 +162,8 @@ static const char *check(const struct command_call *call, int64_t *out_epoch)
 	uint64_t epoch = 0;
 
 	*out_epoch = -1;
+	if (options[OPT_STATE] && strcmp(options[OPT_STATE], "unknown") != 0)
+		return "--state must be unknown: no other operation can be resolved";
 	if (is_interactive(call))
 		return check_interactive(call);
 	if (call->operand_count ? has_filter(call) : !has_filter(call) && !options[OPT_PROBE])
@@ -185,8 +186,6 @@ static const char *check(const struct command_call *call, int64_t *out_epoch)
 	if (options[OPT_RESPONSE] && (!is_one || !options[OPT_HAPPENED] || options[OPT_DRY_RUN]))
 		return "--response needs a single operation or --business-key, and --happened, "
 		       "without --dry-run";
-	if (options[OPT_STATE] && strcmp(options[OPT_STATE], "unknown") != 0)
-		return "--state must be unknown: no other operation can be resolved";
 	if (reads_stdin(call) && !options[OPT_YES] && !options[OPT_DRY_RUN] && !options[OPT_PROBE])
 		return "IDs on standard input need --yes or --dry-run";
 	*out_epoch = options[OPT_EPOCH] ? (int64_t)epoch : -1;
@@ -196,23 +195,17 @@ static const char *check(const struct command_call *call, int64_t *out_epoch)
 static void begin_body(const struct command_call *call, bool probes, struct json_writer *json,
 		       struct buf *body)
 {
-	buf_init(body, call->options[OPT_RESPONSE] ? 4 * RESPONSE_MAX : BODY_MAX);
-	json_writer_init(json, body);
-	json_open_object(json);
+	json_begin_object(json, body, call->options[OPT_RESPONSE] ? 4 * RESPONSE_MAX : BODY_MAX);
 	if (probes) {
-		json_name(json, "probe");
-		json_boolean(json, true);
+		json_put_boolean(json, "probe", true);
 		json_pair(json, "why",
 			  str_from(call->options[OPT_WHY] ? call->options[OPT_WHY]
 							  : "op resolve --probe"));
 		return;
 	}
-	json_name(json, "happened");
-	json_boolean(json, call->options[OPT_HAPPENED] != NULL);
-	json_name(json, "retry");
-	json_boolean(json, call->options[OPT_DID_NOT] && !call->options[OPT_NO_RETRY]);
-	json_name(json, "why");
-	json_text(json, call->options[OPT_WHY] ? call->options[OPT_WHY] : "dry run");
+	json_put_boolean(json, "happened", call->options[OPT_HAPPENED] != NULL);
+	json_put_boolean(json, "retry", call->options[OPT_DID_NOT] && !call->options[OPT_NO_RETRY]);
+	json_put_c_text(json, "why", call->options[OPT_WHY] ? call->options[OPT_WHY] : "dry run");
 }
 
 static bool is_confirmed(void)
@@ -236,78 +229,69 @@ static bool can_ask(const struct command_call *call)
 }
 
 /* A script cannot be asked, so it is only told afterwards. */
-static int confirm_no_response(const struct command_call *call, char id[OPERATION_ID_TEXT + 1])
+static int confirm_no_response(struct admin_client *client, const char *id)
 {
-	struct admin_client client;
-	int r;
+	int r = admin_ask(client, "GET", arena_printf(&client->mem, "/api/operations/%s", id),
+			  STR(""));
 
-	if (!call->options[OPT_HAPPENED] || call->options[OPT_RESPONSE] || !can_ask(call))
-		return EXIT_DONE;
-	r = admin_client_open(&client, call);
-	if (r == EXIT_DONE)
-		r = admin_expand_id(&client, id);
-	if (r == EXIT_DONE)
-		r = admin_ask(&client, "GET", arena_printf(&client.mem, "/api/operations/%s", id),
-			      STR(""));
-	if (r == EXIT_DONE && pending_needs_response(client.json)) {
-		fputs("Without a response, its retry gets 410. To find one, leave out --happened.\n"
-		      "Store no response? [y/N] ",
-		      stderr);
-		r = is_confirmed() ? EXIT_DONE : EXIT_NOT_SO;
-	}
-	admin_client_close(&client);
-	return r;
+	if (r != EXIT_DONE || !pending_needs_response(client->json))
+		return r;
+	fputs("Without a response, its retry gets 410. To find one, leave out --happened.\n"
+	      "Store no response? [y/N] ",
+	      stderr);
+	return is_confirmed() ? EXIT_DONE : EXIT_NOT_SO;
 }
 
-/* A script is only warned, and the gateway refuses it a response that contradicts the request. */
-static int confirm_response(const struct command_call *call, char id[OPERATION_ID_TEXT + 1],
-			    struct json_writer *json)
+/* The gateway refuses a script a response that contradicts the request, and says why itself. */
+static int confirm_response(struct bulk *bulk, const char *id, struct json_writer *json)
 {
-	struct admin_client client;
-	bool has_warned = false;
-	int r = admin_client_open(&client, call);
+	int r = resolve_check_response(&bulk->client, id, buf_str(json->out));
+	bool asks = can_ask(bulk->call);
 
-	if (r == EXIT_DONE)
-		r = admin_expand_id(&client, id);
-	if (r == EXIT_DONE)
-		r = resolve_check_response(&client, id, buf_str(json->out), STR(""), &has_warned);
-	admin_client_close(&client);
-	if (!has_warned || !can_ask(call))
+	if (r != EXIT_DONE ||
+	    !resolve_warn(&bulk->client,
+			  asks ? json_member_str(bulk->client.json, "difference") : STR("")) ||
+	    !asks)
 		return r;
 	fputs("The retry would get it as it is. Use it anyway? [y/N] ", stderr);
 	json_put_boolean(json, "confirm", true);
 	return is_confirmed() ? EXIT_DONE : EXIT_NOT_SO;
 }
 
-static int resolve_one(const struct command_call *call, const char *operation, int64_t epoch)
+/* Resolves the first of `targets`. */
+static int resolve_one(struct bulk *bulk, const struct buf *targets)
 {
-	char id[OPERATION_ID_TEXT + 1];
+	const struct command_call *call = bulk->call;
 	struct json_writer json;
+	struct target target;
 	struct buf body;
-	int r = command_read_operation(call, operation, id) ? confirm_no_response(call, id)
-							    : EXIT_USAGE;
+	int r = EXIT_DONE;
 
-	if (r != EXIT_DONE)
-		return r;
+	memcpy(&target, targets->at, sizeof(target));
 	begin_body(call, false, &json, &body);
-	if (call->options[OPT_RESPONSE] &&
-	    !resolve_add_response(call->options[OPT_RESPONSE], &json)) {
-		buf_fini(&body);
-		return EXIT_USAGE;
-	}
 	if (call->options[OPT_REFERENCE])
 		json_pair(&json, "reference", str_from(call->options[OPT_REFERENCE]));
 	if (call->options[OPT_BUSINESS_KEY])
 		json_pair(&json, "business_key", str_from(call->options[OPT_BUSINESS_KEY]));
-	if (epoch >= 0) {
-		json_name(&json, "epoch");
-		json_integer(&json, epoch);
-	}
-	if (call->options[OPT_RESPONSE] && !body.is_spoiled)
-		r = confirm_response(call, id, &json);
+	if (target.epoch >= 0)
+		json_put_integer(&json, "epoch", target.epoch);
+	if (call->options[OPT_RESPONSE] &&
+	    !resolve_add_response(call->options[OPT_RESPONSE], &json))
+		r = EXIT_USAGE;
+	else if (body.is_spoiled)
+		r = command_misused(call->command, "the option values are too long");
+	else if (call->options[OPT_RESPONSE])
+		r = confirm_response(bulk, target.id, &json);
+	else if (call->options[OPT_HAPPENED] && can_ask(call))
+		r = confirm_no_response(&bulk->client, target.id);
 	json_close_object(&json);
 	if (r == EXIT_DONE)
-		return admin_call_operation(call, id, STR("resolve"), &body, admin_print_operation);
+		r = admin_ask(
+			&bulk->client, "POST",
+			arena_printf(&bulk->client.mem, "/api/operations/%s/resolve", target.id),
+			buf_str(&body));
+	if (r == EXIT_DONE)
+		admin_show(call, &bulk->client, admin_print_operation);
 	buf_fini(&body);
 	return r;
 }
@@ -331,8 +315,6 @@ static void explain_skip(const char *id, struct str result, struct str state)
 
 static void take_probed(struct bulk *bulk, const struct json_value *results)
 {
-	struct str text;
-
 	for (size_t i = 0; i < op_count(results); i++) {
 		const struct json_value *item = results->array.items[i];
 		struct str verdict = json_member_str(item, "verdict");
@@ -346,8 +328,7 @@ static void take_probed(struct bulk *bulk, const struct json_value *results)
 			bulk->absent++;
 		else
 			bulk->skipped++;
-		if (json_canonical_str(item, &bulk->client.mem, &text) == 0)
-			json_raw(&bulk->results, text);
+		json_tree(&bulk->results, item, &bulk->client.mem);
 	}
 	bulk->resolved += (size_t)op_member_number(bulk->client.json, "resolved");
 	unknown_view_probed(results, &bulk->client.mem, &bulk->table);
@@ -364,7 +345,7 @@ static void take_results(struct bulk *bulk, const struct json_value *results)
 	shown.array.count = 0;
 	for (size_t i = 0; i < op_count(results); i++) {
 		const struct json_value *item = results->array.items[i];
-		struct str result = op_member_text(item, "result", mem), text;
+		struct str result = op_member_text(item, "result", mem);
 		struct target target = {.epoch = op_member_number(item, "epoch")};
 		bool is_selected = str_equal(result, STR("would_resolve"));
 
@@ -388,8 +369,8 @@ static void take_results(struct bulk *bulk, const struct json_value *results)
 			bulk->skipped++;
 			explain_skip(target.id, result, op_member_text(item, "state", mem));
 		}
-		if ((!is_selected || is_dry_run) && json_canonical_str(item, mem, &text) == 0)
-			json_raw(&bulk->results, text);
+		if (!is_selected || is_dry_run)
+			json_tree(&bulk->results, item, mem);
 	}
 	op_view_list(&shown, mem, &bulk->table);
 }
@@ -398,8 +379,7 @@ static int send_body(struct bulk *bulk, struct json_writer *json, bool is_dry_ru
 {
 	int r;
 
-	json_name(json, "dry_run");
-	json_boolean(json, is_dry_run);
+	json_put_boolean(json, "dry_run", is_dry_run);
 	json_close_object(json);
 	r = json->out->is_spoiled
 		    ? command_misused(bulk->call->command, "the option values are too long")
@@ -423,8 +403,7 @@ static void write_target(struct json_writer *json, const struct buf *targets, si
 	}
 	json_open_object(json);
 	json_pair(json, "id", str_from(target.id));
-	json_name(json, "epoch");
-	json_integer(json, target.epoch);
+	json_put_integer(json, "epoch", target.epoch);
 	json_close_object(json);
 }
 
@@ -438,8 +417,7 @@ static int send_targets(struct bulk *bulk, const struct buf *targets, bool is_dr
 	for (size_t from = 0, done = IDS_PER_CALL; r == EXIT_DONE && done && from < count;
 	     from += done) {
 		begin_body(bulk->call, bulk->is_probing, &json, &body);
-		json_name(&json, "operations");
-		json_open_array(&json);
+		json_put_array(&json, "operations");
 		for (size_t i = from; i < count && i < from + IDS_PER_CALL; i++)
 			write_target(&json, targets, i);
 		json_close_array(&json);
@@ -459,8 +437,7 @@ static int select_by_filter(struct bulk *bulk)
 
 	do {
 		begin_body(bulk->call, false, &json, &body);
-		json_name(&json, "filter");
-		json_open_object(&json);
+		json_put_object(&json, "filter");
 		for (int i = 0; i < OPT_COUNT; i++)
 			if (filter_names[i] && bulk->filters[i])
 				json_pair(&json, filter_names[i], str_from(bulk->filters[i]));
@@ -516,8 +493,7 @@ static bool confirm(const struct bulk *bulk)
 static int print_report(struct bulk *bulk)
 {
 	json_close_array(&bulk->results);
-	json_name(&bulk->results, "resolved");
-	json_integer(&bulk->results, (int64_t)bulk->resolved);
+	json_put_integer(&bulk->results, "resolved", (int64_t)bulk->resolved);
 	json_close_object(&bulk->results);
 	if (bulk->has_keyed)
 		command_message("warning: a write that had no action gains no business key. Its "
@@ -539,22 +515,18 @@ static int print_report(struct bulk *bulk)
 	return EXIT_DONE;
 }
 
-static int resolve_by_key(const struct bulk *bulk)
+static int resolve_by_key(struct bulk *bulk)
 {
-	struct target target;
-
-	if (count_of(&bulk->selected) != 1) {
-		fprintf(stderr, "%.*s", STR_ARG(buf_str(&bulk->table)));
-		command_message("%zu unknown operations have this business key, so nothing was "
-				"changed; give the ID of one from op list --business-key",
-				count_of(&bulk->selected));
-		return EXIT_NOT_SO;
-	}
-	memcpy(&target, bulk->selected.at, sizeof(target));
-	return resolve_one(bulk->call, target.id, target.epoch);
+	if (count_of(&bulk->selected) == 1)
+		return resolve_one(bulk, &bulk->selected);
+	fprintf(stderr, "%.*s", STR_ARG(buf_str(&bulk->table)));
+	command_message("%zu unknown operations have this business key, so nothing was "
+			"changed; give the ID of one from op list --business-key",
+			count_of(&bulk->selected));
+	return EXIT_NOT_SO;
 }
 
-static int resolve_many(struct bulk *bulk)
+static int resolve_as_told(struct bulk *bulk)
 {
 	bool is_dry_run = bulk->call->options[OPT_DRY_RUN] != NULL;
 	int r = EXIT_DONE;
@@ -562,6 +534,9 @@ static int resolve_many(struct bulk *bulk)
 	for (size_t i = 0; r == EXIT_DONE && i < count_of(&bulk->given); i++)
 		r = admin_expand_id(&bulk->client, bulk->given.at + i * sizeof(struct target) +
 							   offsetof(struct target, id));
+	if (r == EXIT_DONE && is_single(bulk->call) && !is_dry_run &&
+	    !bulk->call->options[OPT_PROBE])
+		return resolve_one(bulk, &bulk->given);
 	if (r == EXIT_DONE)
 		r = !bulk->call->operand_count ? select_by_filter(bulk)
 					       : send_targets(bulk, &bulk->given, true);
@@ -615,7 +590,7 @@ static int list_waiting(struct bulk *bulk)
 		if (!filter_names[i] || !bulk->filters[i])
 			continue;
 		buf_printf(&filter, "&%s=", filter_names[i]);
-		admin_append_encoded(&filter, str_from(bulk->filters[i]));
+		text_append_encoded(&filter, str_from(bulk->filters[i]));
 	}
 	buf_append_byte(&filter, '\0');
 	r = filter.is_spoiled
@@ -676,22 +651,18 @@ static int run_resolve(const struct command_call *call)
 
 	if (wrong)
 		return command_misused(call->command, "%s", wrong);
-	if (is_single(call) && !is_interactive(call) && !call->options[OPT_DRY_RUN] &&
-	    !call->options[OPT_PROBE])
-		return resolve_one(call, call->operands[0], epoch);
 	for (size_t i = 0; buffers[i]; i++)
 		buf_init(buffers[i], ADMIN_MEMORY_MAX);
 	json_writer_init(&bulk.results, &bulk.report);
 	json_open_object(&bulk.results);
-	json_name(&bulk.results, "results");
-	json_open_array(&bulk.results);
+	json_put_array(&bulk.results, "results");
 	memcpy((void *)bulk.filters, (const void *)call->options, sizeof(bulk.filters));
 	if (command_read_time(call, OPT_SINCE, bulk.since, &bulk.filters[OPT_SINCE]) &&
 	    command_read_time(call, OPT_UNTIL, bulk.until, &bulk.filters[OPT_UNTIL]) &&
 	    read_ids(&bulk, epoch)) {
 		r = admin_client_open(&bulk.client, call);
 		if (r == EXIT_DONE)
-			r = is_interactive(call) ? ask_about_each(&bulk) : resolve_many(&bulk);
+			r = is_interactive(call) ? ask_about_each(&bulk) : resolve_as_told(&bulk);
 		admin_client_close(&bulk.client);
 	}
 	for (size_t i = 0; buffers[i]; i++)
@@ -703,9 +674,7 @@ const struct command command_op_resolve = {
 	.name = "op resolve",
 	.summary = "records the outcome of unknown operations",
 	.usage = "[OP...|-|FILTERS] [--search REQUEST|--happened|--did-not|--probe]\n"
-		 "           [--no-retry] [--why TEXT]\n"
-		 "           [--reference TEXT] [--response FILE] [--epoch N] [--dry-run] [--yes] "
-		 "[--json]",
+		 "           [--why TEXT] [OPTIONS]",
 	.text = "In a terminal without a verdict, it goes through the writes that need an\n"
 		"operator, oldest first. It shows each request and what each answer will cause.\n"
 		"The exit status is 1 if you skip one.\n\n"

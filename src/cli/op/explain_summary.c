@@ -15,16 +15,14 @@ enum { IDENTICAL_LISTED_MAX = 2, VERDICT_ROWS_MAX = 12, TIMELINE_ROWS_MAX = 8 };
 void explain_coverage_write(const struct explain_coverage *coverage, struct json_writer *json)
 {
 	if (coverage->searched) {
-		json_name(json, "searched");
-		json_open_object(json);
+		json_put_object(json, "searched");
 		json_put_text(json, "oldest", audit_member(coverage->searched, "oldest"));
 		json_put_integer(json, "retention_ms",
 				 op_member_number(coverage->searched, "retention_ms"));
 		json_close_object(json);
 	}
 	if (coverage->identical.type == JSON_ARRAY) {
-		json_name(json, "identical");
-		json_open_array(json);
+		json_put_array(json, "identical");
 		for (size_t i = 0; i < op_count(&coverage->identical); i++)
 			json_string(json, audit_member(coverage->identical.array.items[i], "id"));
 		json_close_array(json);
@@ -32,8 +30,7 @@ void explain_coverage_write(const struct explain_coverage *coverage, struct json
 	}
 	if (!coverage->has_read_responses)
 		return;
-	json_name(json, "responses");
-	json_open_object(json);
+	json_put_object(json, "responses");
 	json_put_integer(json, "read", coverage->read_count);
 	json_put_integer(json, "unreadable", coverage->unreadable_count);
 	json_put_boolean(json, "partial", coverage->has_older_responses);
@@ -300,9 +297,8 @@ void explain_screen(const struct json_value *operations, const struct explain_co
 	long long unlisted = 0;
 	struct str verdict, gaps, standing, next, write;
 
-	buf_printf(
-		out,
-		"A search can miss a duplicate or an old write: see docs/guide/charged-twice.md\n");
+	buf_printf(out,
+		   "A search can miss a duplicate or an old write: see docs/guide/recovery.md\n");
 	if (is_whole_in_show)
 		buf_printf(out, "Details: counterfoil op show %.*s%s\n",
 			   STR_ARG(audit_member(only, "id")), options.at);

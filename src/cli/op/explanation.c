@@ -24,15 +24,10 @@ struct merge {
 
 static void put(struct merge *merge, struct str name, const struct json_value *value)
 {
-	struct str text;
-
 	if (!value)
 		return;
 	json_name_str(merge->json, name);
-	if (json_canonical_str(value, merge->mem, &text) == 0)
-		json_raw(merge->json, text);
-	else
-		merge->json->out->is_spoiled = true;
+	json_tree(merge->json, value, merge->mem);
 }
 
 /* `names` is a list like "agent at=time": copy `agent`, and copy `time` as `at`. */
@@ -80,11 +75,9 @@ bool explanation_is_logged(const struct json_value *stored, const struct json_va
 
 static void write_logged_approval(struct merge *merge, const struct json_value *newest)
 {
-	json_name(merge->json, "approval");
-	json_open_object(merge->json);
+	json_put_object(merge->json, "approval");
 	copy(merge, newest, "needed given");
-	json_name(merge->json, "answers");
-	json_open_array(merge->json);
+	json_put_array(merge->json, "answers");
 	for (size_t i = 0; i < op_count(merge->entries); i++) {
 		const struct json_value *entry = merge->entries->array.items[i];
 
@@ -110,8 +103,7 @@ static void write_logged_operation(struct merge *merge)
 	copy(merge, last, "state=to updated=time epoch reference resource reason");
 	copy(merge, newest_with(merge, "executed_twice"), "executed_twice credential_differs");
 	if (op_member(last, "status")) {
-		json_name(merge->json, "response");
-		json_open_object(merge->json);
+		json_put_object(merge->json, "response");
 		copy(merge, last, "status length digest");
 		json_close_object(merge->json);
 	}
@@ -212,8 +204,7 @@ void explanation_write(const struct json_value *stored, const struct json_value 
 	else
 		write_logged_operation(&merge);
 	json_put_boolean(json, "purged", !stored);
-	json_name(json, "attempts");
-	json_open_array(json);
+	json_put_array(json, "attempts");
 	write_attempts(&merge, stored);
 	json_close_array(json);
 	json_put_integer(json, "requests", merge.requests);

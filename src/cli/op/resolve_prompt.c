@@ -24,6 +24,7 @@ struct question {
 	const char *id;
 	const struct json_value *write;
 	const struct json_value *hits; /* of the last search; or NULL */
+	bool is_uncompared;	       /* the route has no earlier response to compare them with */
 	struct json_writer json;       /* the request that is being built */
 	struct buf body;
 };
@@ -116,6 +117,21 @@ static bool may_search(struct question *question)
 	return client->status == 400;
 }
 
+/* Picking a hit confirms it, so the operator must hear this first. Any usable hit can ask. */
+static bool is_uncompared(struct question *question)
+{
+	const struct json_value *hit = resolve_view_hit(question->hits, STR("1"));
+	struct str quoted = json_quote(json_member_str(hit, "response"), question->mem);
+
+	return hit &&
+	       resolve_check_response(
+		       question->prompt->client, question->id,
+		       arena_printf(question->mem,
+				    "{\"happened\":true,\"why\":\"dry run\",\"response\":%.*s",
+				    STR_ARG(quoted))) == EXIT_DONE &&
+	       op_is_true(question->prompt->client->json, "uncompared");
+}
+
 static void search(struct question *question, struct str text)
 {
 	struct resolve_prompt *prompt = question->prompt;
@@ -136,41 +152,40 @@ static void search(struct question *question, struct str text)
 		question->hits = op_member(prompt->client->json, "hits");
 	buf_init(&out, OUTPUT_MAX);
 	resolve_view_hits(prompt->client->json, question->mem, &out);
+	question->is_uncompared = !prompt->is_dry_run && is_uncompared(question);
+	if (question->is_uncompared)
+		resolve_view_uncompared(question->write, prompt->options, &out);
 	print(&out);
 }
 
-int resolve_check_response(struct admin_client *client, const char *id, struct str body,
-			   struct str difference, bool *out_has_warned)
+int resolve_check_response(struct admin_client *client, const char *id, struct str body)
 {
-	int r = admin_ask(client, "POST",
-			  arena_printf(&client->mem, "/api/operations/%s/resolve", id),
-			  arena_printf(&client->mem, "%.*s,\"dry_run\":true}", STR_ARG(body)));
-	struct str shape;
+	return admin_ask(client, "POST",
+			 arena_printf(&client->mem, "/api/operations/%s/resolve", id),
+			 arena_printf(&client->mem, "%.*s,\"dry_run\":true}", STR_ARG(body)));
+}
 
-	if (r != EXIT_DONE)
-		return r;
-	shape = json_member_str(client->json, "shape");
-	if (!difference.len)
-		difference = json_member_str(client->json, "difference");
+bool resolve_warn(const struct admin_client *client, struct str difference)
+{
+	struct str shape = json_member_str(client->json, "shape");
+
 	if (difference.len)
 		command_message("warning: %.*s", STR_ARG(difference));
 	if (shape.len)
 		command_message("warning: %.*s", STR_ARG(shape));
-	*out_has_warned = difference.len || shape.len;
-	return EXIT_DONE;
+	return difference.len || shape.len;
 }
 
 static bool record_response(struct question *question, struct str difference, const char *why)
 {
-	struct arena *mem = question->mem;
-	bool has_warned;
+	struct admin_client *client = question->prompt->client;
+	struct str body = arena_printf(question->mem, "%.*s,\"why\":\"dry run\"",
+				       STR_ARG(buf_str(&question->body)));
 
-	if (resolve_check_response(question->prompt->client, question->id,
-				   arena_printf(mem, "%.*s,\"why\":\"dry run\"",
-						STR_ARG(buf_str(&question->body))),
-				   difference, &has_warned) != EXIT_DONE)
+	if (resolve_check_response(client, question->id, body) != EXIT_DONE)
 		return false;
-	if (!has_warned)
+	if (!resolve_warn(client, difference.len ? difference
+						 : json_member_str(client->json, "difference")))
 		return record(question, "resolve", why);
 	printf("The retry would get it as it is. To type another response, go back.\n");
 	if (!str_equal(read_line(question, "Type confirm to use it anyway (Enter goes back): "),
@@ -182,11 +197,19 @@ static bool record_response(struct question *question, struct str difference, co
 
 static bool pick(struct question *question, const struct json_value *hit)
 {
+	struct buf out;
+
 	begin_resolution(question, true, false);
 	json_pair(&question->json, "response", json_member_str(hit, "response"));
-	return record_response(question, json_member_str(hit, "difference"),
-			       json_member_str(hit, "result_of").len ? NULL
-								     : "picked from a search");
+	if (!record_response(question, json_member_str(hit, "difference"),
+			     json_member_str(hit, "result_of").len ? NULL : "picked from a search"))
+		return false;
+	buf_init(&out, OUTPUT_MAX);
+	if (question->is_uncompared)
+		resolve_view_uncompared(question->prompt->client->json, question->prompt->options,
+					&out);
+	print(&out);
+	return true;
 }
 
 bool resolve_add_response(const char *path, struct json_writer *json)

@@ -22,12 +22,11 @@ int resolve_prompt_ask(struct resolve_prompt *prompt, const char *id);
 /* Sends one search. Returns as admin_ask_kept(). */
 int resolve_prompt_search(struct admin_client *client, const char *id, struct str search);
 
-/*
- * Prints the warnings about the response in `body`, a request to resolve whose object is still
- * open. `difference` is one that is already known, or empty. Returns an exit status.
- */
-int resolve_check_response(struct admin_client *client, const char *id, struct str body,
-			   struct str difference, bool *out_has_warned);
+/* Sends `body`, a request to resolve whose object is still open, as a dry run. As admin_ask(). */
+int resolve_check_response(struct admin_client *client, const char *id, struct str body);
+
+/* After that: warns of `difference` and of the response's shape. False if there is neither. */
+bool resolve_warn(const struct admin_client *client, struct str difference);
 
 /* Appends the member `response` with the file's text. False after a message. */
 bool resolve_add_response(const char *path, struct json_writer *json);

@@ -238,8 +238,6 @@ static const struct command *const config_commands[] = {
 const struct command command_config = {
 	.name = "config",
 	.summary = "checks a configuration, or prints one to start from",
-	.usage = "check FILE [--json] | upgrade FILE | example | profiles [NAME] | "
-		 "schema | "
-		 "import-openapi FILE",
+	.usage = "COMMAND [OPTIONS]",
 	.commands = config_commands,
 };

@@ -160,6 +160,16 @@ struct settings *mcp_config_peek(const char *file, char *out_data)
 	return settings;
 }
 
+const struct settings *mcp_config_peek_last(struct mcp_config_last *last, const char *file)
+{
+	if (strcmp(last->file, file) != 0) {
+		settings_free(last->settings);
+		last->settings = mcp_config_peek(file, last->data);
+		snprintf(last->file, sizeof(last->file), "%s", file);
+	}
+	return last->settings;
+}
+
 /* `attach` may be NULL. */
 static int read_file(const char *file, struct attach_hello *hello, struct attach_client *attach,
 		     char out_data[MCP_CONFIG_DATA_SIZE])

@@ -23,6 +23,15 @@ int mcp_config_load(const char *file, struct attach_hello *hello, struct setting
 /* Loads a file without printing its errors. NULL: it does not load. `out_data` may be NULL. */
 struct settings *mcp_config_peek(const char *file, char *out_data);
 
+/* The entries of a host mostly name one file, so the last one stays loaded. Empty when zeroed. */
+struct mcp_config_last {
+	char file[PATH_MAX], data[MCP_CONFIG_DATA_SIZE];
+	struct settings *settings; /* the owner frees them; NULL: the file does not load */
+};
+
+/* As mcp_config_peek(), but the settings are valid only until the next call. */
+const struct settings *mcp_config_peek_last(struct mcp_config_last *last, const char *file);
+
 /*
  * Completes the hello, and chooses and creates the data directory unless attach->data names one.
  * That may point to `configured` afterwards. Returns an exit status, after printing any error.

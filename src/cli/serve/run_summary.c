@@ -172,6 +172,8 @@ static void print_item(const char *prefix, const struct report_item *item, const
 	if (link->attach.hello.task.id[0] && !report_note(item).len &&
 	    (item->kind == REPORT_UNKNOWN || item->kind == REPORT_IN_FLIGHT))
 		buf_printf(&line, ". To supply its result, use op resolve --response");
+	if (item->kind == REPORT_UNKNOWN && item->lacks_probe && place->path[0] == '/')
+		buf_printf(&line, ". To automate that check, add a probe with init --search");
 	print_line(prefix, &line);
 	buf_fini(&line);
 }

@@ -42,8 +42,6 @@ static const struct table_column columns[COLUMNS] = {
 
 const struct json_value *op_member(const struct json_value *object, const char *name)
 {
-	if (!object || object->type != JSON_OBJECT)
-		return NULL;
 	return json_member(object, str_from(name));
 }
 

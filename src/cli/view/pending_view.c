@@ -48,6 +48,12 @@ void pending_view_response(const struct json_value *operation, struct str option
 					  "replace it:\n")
 				    : STR("No response is stored, so a retry gets 410. To give it "
 					  "a result:\n"));
+	pending_view_response_command(operation, options, out);
+}
+
+void pending_view_response_command(const struct json_value *operation, struct str options,
+				   struct buf *out)
+{
 	buf_append_str(out, STR("  counterfoil op resolve "));
 	terminal_append(out, json_member_str(operation, "id"));
 	buf_printf(out, " --happened --response FILE --why REASON%.*s\n", STR_ARG(options));

@@ -33,5 +33,8 @@ bool pending_takes_response(const struct json_value *operation);
 
 /* The command that adds or replaces its response. */
 void pending_view_response(const struct json_value *operation, struct str options, struct buf *out);
+/* Only its command. */
+void pending_view_response_command(const struct json_value *operation, struct str options,
+				   struct buf *out);
 
 #endif

@@ -248,10 +248,20 @@ void resolve_view_hits(const struct json_value *result, struct arena *mem, struc
 			       STR("Nothing was found. That proves nothing if the search is "
 				   "wrong, or if the upstream is still working on the write.\n"));
 	else if (count && (!usable || json_member_str(hits->array.items[0], "difference").len))
-		buf_append_str(
-			out,
-			STR("No hit matches exactly. That proves nothing: an upstream may reformat "
-			    "values, and the search may be wrong or too early.\n"));
+		buf_printf(out,
+			   "%s, because an upstream may reformat values. The search may also be "
+			   "wrong or too early.\n",
+			   usable ? "The write may be one of these hits"
+				  : "The write may still have been made");
+}
+
+void resolve_view_uncompared(const struct json_value *write, struct str options, struct buf *out)
+{
+	buf_printf(out,
+		   "The client gets %s hit as it is, and may expect other fields. There was no "
+		   "earlier response to compare it with. To replace it later:\n",
+		   op_is(write, "state", "unknown") ? "a picked" : "this");
+	pending_view_response_command(write, options, out);
 }
 
 void resolve_view_result(const struct json_value *write, struct str options, struct buf *out)

@@ -22,6 +22,9 @@ void resolve_view_search_help(const struct json_value *write, struct str last, s
 /* A search's result, in which the hits that can be picked have numbers. */
 void resolve_view_hits(const struct json_value *result, struct arena *mem, struct buf *out);
 
+/* For hits that no earlier response could be compared with: before a pick, and after it. */
+void resolve_view_uncompared(const struct json_value *write, struct str options, struct buf *out);
+
 /* The hit with that number; or NULL. */
 const struct json_value *resolve_view_hit(const struct json_value *hits, struct str number);
 

@@ -24,7 +24,7 @@ enum {
 };
 
 /* Where the setting stands, or the nearest thing around it that is there. */
-static struct place find_place(const struct reading *reading, const char *path)
+struct place check_place(const struct reading *reading, const char *path)
 {
 	const struct node *node = node_at(reading->root, path);
 	const char *dot = strrchr(path, '.');
@@ -35,35 +35,20 @@ static struct place find_place(const struct reading *reading, const char *path)
 	if (!dot)
 		return reading->root->place;
 	snprintf(section, sizeof(section), "%.*s", (int)(dot - path), path);
-	return find_place(reading, section);
+	return check_place(reading, section);
 }
 
-static bool is_given(const struct reading *reading, const char *path)
+bool check_gives(const struct reading *reading, const char *path)
 {
 	return node_at(reading->root, path) != NULL;
 }
 
 /* Has its value been reported as wrong? Then the member holds the default. */
-static bool is_wrong(const struct reading *reading, const char *path)
+bool check_is_refused(const struct reading *reading, const char *path)
 {
 	const struct node *node = node_at(reading->root, path);
 
 	return node && node->is_refused;
-}
-
-struct place check_place(const struct reading *reading, const char *path)
-{
-	return find_place(reading, path);
-}
-
-bool check_gives(const struct reading *reading, const char *path)
-{
-	return is_given(reading, path);
-}
-
-bool check_is_refused(const struct reading *reading, const char *path)
-{
-	return is_wrong(reading, path);
 }
 
 static bool is_any(const struct settings_address *address)
@@ -87,15 +72,17 @@ static void check_listeners(struct reading *reading)
 {
 	const struct settings *settings = reading->settings;
 
-	if (is_wrong(reading, "admin"))
+	if (check_is_refused(reading, "admin"))
 		return;
-	if (!is_wrong(reading, "listen") && addresses_collide(&settings->listen, &settings->admin))
-		report_add(reading->report, find_place(reading, "admin"),
+	if (!check_is_refused(reading, "listen") &&
+	    addresses_collide(&settings->listen, &settings->admin))
+		report_add(reading->report, check_place(reading, "admin"),
 			   "use a different address or port for each listener",
 			   "admin %s collides with listen %s", settings->admin.text.at,
 			   settings->listen.text.at);
-	if (!settings->admin.is_loopback && !settings->insecure && !is_given(reading, "admin_tls"))
-		report_add(reading->report, find_place(reading, "admin"),
+	if (!settings->admin.is_loopback && !settings->insecure &&
+	    !check_gives(reading, "admin_tls"))
+		report_add(reading->report, check_place(reading, "admin"),
 			   "configure admin_tls, bind to 127.0.0.1, or set insecure: true",
 			   "admin %s can be reached from other machines without TLS",
 			   settings->admin.text.at);
@@ -107,17 +94,17 @@ static void check_pair(struct reading *reading, const char *section)
 
 	snprintf(certificate, sizeof(certificate), "%s.certificate", section);
 	snprintf(key, sizeof(key), "%s.key", section);
-	if (!is_given(reading, section) ||
-	    (is_given(reading, certificate) && is_given(reading, key)))
+	if (!check_gives(reading, section) ||
+	    (check_gives(reading, certificate) && check_gives(reading, key)))
 		return;
 	if (node_at(reading->root, section)->kind != NODE_MAP)
 		return; /* reported as such */
-	report_add(reading->report, find_place(reading, section),
+	report_add(reading->report, check_place(reading, section),
 		   "set both certificate and key, or remove the section to disable TLS",
 		   "%s is missing %s", section,
-		   is_given(reading, key)	    ? "its certificate"
-		   : is_given(reading, certificate) ? "its key"
-						    : "its certificate and key");
+		   check_gives(reading, key)	       ? "its certificate"
+		   : check_gives(reading, certificate) ? "its key"
+						       : "its certificate and key");
 }
 
 /* The largest body that any request may have. */
@@ -136,12 +123,13 @@ static void check_memory_budget(struct reading *reading, size_t body)
 {
 	size_t *budget = &reading->settings->limits.memory;
 
-	if (!is_given(reading, "limits.memory")) {
+	if (!check_gives(reading, "limits.memory")) {
 		if (*budget < BUDGET_PER_BODY * body)
 			*budget = BUDGET_PER_BODY * body;
-	} else if (!is_wrong(reading, "limits.memory") && !is_wrong(reading, "limits.max_body") &&
+	} else if (!check_is_refused(reading, "limits.memory") &&
+		   !check_is_refused(reading, "limits.max_body") &&
 		   *budget < MEMORY_PER_BODY_MIN * body) {
-		report_add(reading->report, find_place(reading, "limits.memory"),
+		report_add(reading->report, check_place(reading, "limits.memory"),
 			   "make it at least twice the largest max_body, or remove it",
 			   "limits.memory is too small for a body of %zu bytes", body);
 	}
@@ -154,17 +142,18 @@ static void check_memory(struct reading *reading)
 
 	settings->limits.largest_body = body;
 	settings->limits.max_arguments =
-		is_given(reading, "limits.max_body") ? settings->limits.max_body : ARGUMENTS_MAX;
+		check_gives(reading, "limits.max_body") ? settings->limits.max_body : ARGUMENTS_MAX;
 	check_memory_budget(reading, body);
-	if (!is_given(reading, "limits.request_memory")) {
+	if (!check_gives(reading, "limits.request_memory")) {
 		if (settings->limits.request_memory < MEMORY_PER_BODY * body)
 			settings->limits.request_memory = MEMORY_PER_BODY * body;
 		return;
 	}
-	if (is_wrong(reading, "limits.request_memory") || is_wrong(reading, "limits.max_body"))
+	if (check_is_refused(reading, "limits.request_memory") ||
+	    check_is_refused(reading, "limits.max_body"))
 		return;
 	if (settings->limits.request_memory < MEMORY_PER_BODY_MIN * body)
-		report_add(reading->report, find_place(reading, "limits.request_memory"),
+		report_add(reading->report, check_place(reading, "limits.request_memory"),
 			   "make it at least twice max_body, or remove it",
 			   "limits.request_memory is too small for %s",
 			   body > settings->limits.max_body ? "an action's max_body"
@@ -175,13 +164,14 @@ static void check_outbox(struct reading *reading)
 {
 	const struct settings *settings = reading->settings;
 
-	if (is_wrong(reading, "outbox.first_pause") || is_wrong(reading, "outbox.max_pause") ||
+	if (check_is_refused(reading, "outbox.first_pause") ||
+	    check_is_refused(reading, "outbox.max_pause") ||
 	    settings->outbox.first_pause_ms <= settings->outbox.max_pause_ms)
 		return;
 	report_add(reading->report,
-		   find_place(reading, is_given(reading, "outbox.max_pause")
-					       ? "outbox.max_pause"
-					       : "outbox.first_pause"),
+		   check_place(reading, check_gives(reading, "outbox.max_pause")
+						? "outbox.max_pause"
+						: "outbox.first_pause"),
 		   "raise max_pause or lower first_pause",
 		   "outbox.first_pause is longer than max_pause");
 }
@@ -194,13 +184,13 @@ static void check_master_key(struct reading *reading)
 	size_t given = 0;
 
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-		if (!is_given(reading, names[i]))
+		if (!check_gives(reading, names[i]))
 			continue;
 		given++;
 		last = names[i];
 	}
 	if (given > 1)
-		report_add(reading->report, find_place(reading, last),
+		report_add(reading->report, check_place(reading, last),
 			   "keep only one of file, credential and passphrase_file",
 			   "master_key has more than one source");
 }
@@ -228,7 +218,7 @@ static void check_default_upstream(struct reading *reading)
 			   "pass --config FILE; `counterfoil config example --starter` prints one",
 			   "no upstream is configured");
 	else
-		report_add(reading->report, find_place(reading, "upstreams"),
+		report_add(reading->report, check_place(reading, "upstreams"),
 			   "add upstreams: {default: {url: http://127.0.0.1:9000}}, which may "
 			   "repeat another upstream's url, or pass --upstream URL",
 			   "the upstream named default is missing (it receives requests that match "
@@ -249,7 +239,7 @@ static void check_loops(struct reading *reading)
 	const struct settings *settings = reading->settings;
 	char path[128];
 
-	if (is_wrong(reading, "listen"))
+	if (check_is_refused(reading, "listen"))
 		return;
 	for (size_t i = 0; i < settings->upstream_count; i++) {
 		const struct settings_upstream *upstream = &settings->upstreams[i];
@@ -257,7 +247,7 @@ static void check_loops(struct reading *reading)
 		if (!url_is_listener(&upstream->url, &settings->listen))
 			continue;
 		snprintf(path, sizeof(path), "upstreams.%s.url", upstream->name.at);
-		report_add(reading->report, find_place(reading, path),
+		report_add(reading->report, check_place(reading, path),
 			   "use the address of the API behind the gateway",
 			   "the upstream %s points to the gateway's own data listener",
 			   upstream->name.at);
@@ -272,7 +262,7 @@ static void look_at(struct reading *reading, const char *path, struct str file)
 	if (file.len == 0)
 		return;
 	if (stat(file.at, &status) != 0 || S_ISDIR(status.st_mode) || access(file.at, R_OK) != 0)
-		report_add(reading->report, find_place(reading, path),
+		report_add(reading->report, check_place(reading, path),
 			   "check that the PEM file exists and that the gateway's user can read it",
 			   "%s is %s, which cannot be read", path, file.at);
 }
@@ -308,7 +298,7 @@ static void look_at_roots(struct reading *reading, const char *path, struct str 
 		ERR_clear_error();
 	look_at(reading, path, name);
 	if (is_unusable)
-		report_add(reading->report, find_place(reading, path), fix, what, path, name.at);
+		report_add(reading->report, check_place(reading, path), fix, what, path, name.at);
 }
 
 static void check_files(struct reading *reading)
@@ -330,7 +320,7 @@ static void check_files(struct reading *reading)
 		snprintf(path, sizeof(path), "upstreams.%s.client_certificate", upstream->name.at);
 		look_at(reading, path, upstream->client_certificate);
 		snprintf(path, sizeof(path), "upstreams.%s.client_key", upstream->name.at);
-		if (is_given(reading, path))
+		if (check_gives(reading, path))
 			look_at(reading, path, upstream->client_key);
 		snprintf(path, sizeof(path), "upstreams.%s.credential.oauth2.token_ca_file",
 			 upstream->name.at);

@@ -205,11 +205,7 @@ static const struct action_field *find_beside(const struct checking *checking, s
 
 static bool is_code(struct str text)
 {
-	for (size_t i = 0; i < text.len; i++) {
-		if (text.at[i] < 'A' || text.at[i] > 'Z')
-			return false;
-	}
-	return text.len == 3;
+	return text.len == 3 && str_is_within(text, 'A', 'Z');
 }
 
 static void check_currency(struct checking *checking)

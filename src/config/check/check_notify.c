@@ -53,11 +53,7 @@ static bool has_topic(const struct settings_url *url)
 
 	while (str_split(&rest, '/', &topic))
 		;
-	for (size_t i = 0; i < topic.len; i++) {
-		if (!text_is_unreserved(topic.at[i]) || strchr(".~", topic.at[i]))
-			return false;
-	}
-	return topic.len && topic.len <= NTFY_TOPIC_MAX &&
+	return str_is_word(topic, "-_") && topic.len && topic.len <= NTFY_TOPIC_MAX &&
 	       url->target.at[url->base_path.len] != '/';
 }
 

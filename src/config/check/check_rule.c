@@ -464,9 +464,8 @@ static void check_required(struct reading *reading, const struct action_draft *d
 {
 	const struct setting *setting;
 
-	for (size_t i = 0; (setting = setting_at(i)); i++) {
-		if (setting_owner(setting) == OWNER_ACTION && setting->is_required &&
-		    !(setting->is_for_routes && draft_gives(draft, "tool")))
+	for (size_t i = 0; (setting = setting_required_at(i)); i++) {
+		if (!(setting->is_for_routes && draft_gives(draft, "tool")))
 			require_setting(reading, draft, setting);
 	}
 }

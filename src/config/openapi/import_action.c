@@ -5,14 +5,6 @@
 
 enum { NAME_ROOM = 8 }; /* bytes of a name that are kept for _2, _3, … */
 
-static bool is_name_char(char c)
-{
-	char lower = ascii_lower(c);
-
-	return (lower >= 'a' && lower <= 'z') || (c >= '0' && c <= '9') || c == '_' || c == '-' ||
-	       c == '.';
-}
-
 static void add_char(char name[IMPORT_NAME_MAX + 1], size_t *len, char c)
 {
 	if (*len < IMPORT_NAME_MAX - NAME_ROOM)
@@ -23,11 +15,11 @@ static void add_char(char name[IMPORT_NAME_MAX + 1], size_t *len, char c)
 static void add_text(char name[IMPORT_NAME_MAX + 1], size_t *len, struct str text, char joint)
 {
 	for (size_t i = 0; i < text.len; i++) {
-		bool is_letter = ascii_lower(text.at[i]) >= 'a' && ascii_lower(text.at[i]) <= 'z';
+		bool is_letter = ascii_is_letter(text.at[i]);
 
 		if (*len == 0 && !is_letter)
 			continue;
-		if (is_name_char(text.at[i]))
+		if (ascii_is_word(text.at[i], "_-."))
 			add_char(name, len, text.at[i]);
 		else if (*len > 0 && name[*len - 1] != joint)
 			add_char(name, len, joint);

@@ -9,6 +9,7 @@
 
 #include "base/err.h"
 #include "config/settings/empty_sections.h"
+#include "config/settings/named_files.h"
 #include "config/settings/table.h"
 #include "config/version.h"
 #include "config/yaml/variables.h"
@@ -107,8 +108,10 @@ static int read_own_file(const struct merge *merge, const struct node *name, str
 	if (!file.at)
 		return fail(FAIL_MEMORY);
 	buf_init(&text, SETTINGS_FILE_MAX + 1);
-	if (merge->may_read_files)
+	if (merge->may_read_files) {
+		named_files_add(merge->surroundings, file);
 		r = file_read(file.at, &text, merge->report);
+	}
 	if (r == 0 && text.len <= SETTINGS_FILE_MAX) {
 		r = yaml_read(buf_str(&text), file.at, merge->mem, merge->report, out_root);
 	} else if (r >= 0) {

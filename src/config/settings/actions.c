@@ -23,10 +23,12 @@ enum {
 	HEADERS_MAX = 16, /* of one action; fewer than FINGERPRINT_HEADERS_MAX, as lines repeat */
 };
 
-static int read_action(struct reading *reading, struct node *key);
+static int read_action(struct reading *reading, struct node *key,
+		       const struct action_draft *defaults);
 
 int read_actions(struct reading *reading, struct node *map)
 {
+	struct action_draft defaults = {.action.client_mode = reading->settings->client_mode};
 	int r = 0;
 
 	if (map->count > SETTINGS_ACTIONS_MAX) {
@@ -36,9 +38,10 @@ int read_actions(struct reading *reading, struct node *map)
 	reading->drafts = calloc(map->count + 1, sizeof(*reading->drafts));
 	if (!reading->drafts)
 		return fail(FAIL_MEMORY);
+	r = read_defaults(reading, &defaults, OWNER_ACTION);
 	for (struct node *key = map->first; r == 0 && key; key = key->next) {
 		if (!key->is_refused && !read_is_duplicate(reading, map, key))
-			r = read_action(reading, key);
+			r = read_action(reading, key, &defaults);
 	}
 	return r;
 }
@@ -46,15 +49,8 @@ int read_actions(struct reading *reading, struct node *map)
 /* Letters, digits, `.`, `_` and `-`, a letter first: it is also the name of a tool. */
 static bool is_action_name(struct str name)
 {
-	for (size_t i = 0; i < name.len; i++) {
-		char c = ascii_lower(name.at[i]);
-		bool is_letter = c >= 'a' && c <= 'z';
-
-		if (!is_letter &&
-		    (i == 0 || !((c >= '0' && c <= '9') || c == '.' || c == '_' || c == '-')))
-			return false;
-	}
-	return name.len > 0 && name.len <= ACTION_NAME_MAX && !action_is_named_like_method(name);
+	return name.len > 0 && name.len <= ACTION_NAME_MAX && ascii_is_letter(name.at[0]) &&
+	       str_is_word(name, "._-") && !action_is_named_like_method(name);
 }
 
 /* Runs before the rest is read: fields' defaults are validated against the currency digits. */
@@ -74,7 +70,8 @@ static int inherit_from_upstream(struct reading *reading, struct action_draft *d
 	return r;
 }
 
-static int read_action(struct reading *reading, struct node *key)
+static int read_action(struct reading *reading, struct node *key,
+		       const struct action_draft *defaults)
 {
 	struct action_draft *draft = &reading->drafts[reading->draft_count];
 	char shown[QUOTE_SIZE];
@@ -90,16 +87,15 @@ static int read_action(struct reading *reading, struct node *key)
 	if (!read_is_mapping(reading, quote(shown, key->text), "route: POST /v1/tickets",
 			     key->value))
 		return 0;
-	*draft = (struct action_draft){.key = key, .action.is_inherited = key->is_inherited};
+	*draft = *defaults;
+	draft->key = key;
+	draft->action.is_inherited = key->is_inherited;
 	draft->action.name = arena_str(&reading->settings->mem, key->text);
 	draft->action.profile_digest = arena_str(&reading->settings->mem, key->profile_digest);
 	if (!draft->action.name.at || !draft->action.profile_digest.at)
 		return fail(FAIL_MEMORY);
 	reading->draft_count++;
-	draft->action.client_mode = reading->settings->client_mode;
-	r = read_defaults(reading, draft, OWNER_ACTION);
-	if (r == 0)
-		r = inherit_from_upstream(reading, draft);
+	r = inherit_from_upstream(reading, draft);
 	reading->is_in_profile = key->is_inherited;
 	if (r == 0)
 		r = read_map(reading, "actions.*", draft, key->value);

@@ -2,6 +2,7 @@
  * Which settings expand environment variables, and the effect on the data directory.
  */
 #include "base/err.h"
+#include "config/settings/named_files.h"
 #include "config/settings/table.h"
 #include "config/yaml/variables.h"
 
@@ -52,7 +53,7 @@ static int place_paths(struct reading *reading, const struct setting *setting, s
 {
 	int r = 0;
 
-	if (!reading->surroundings || !reading->surroundings->directory.len ||
+	if (!reading->surroundings ||
 	    (setting->kind != KIND_PATH && setting->kind != KIND_PATHS &&
 	     setting->kind != KIND_ANCHORS) ||
 	    strcmp(setting->name, "data") == 0)
@@ -63,6 +64,8 @@ static int place_paths(struct reading *reading, const struct setting *setting, s
 	if (node->kind != NODE_SCALAR || node->is_refused || yaml_is_null(node))
 		return r;
 	node->text = surroundings_path(reading->surroundings, node->text, &reading->settings->mem);
+	if (reading->may_look && node->text.at)
+		named_files_add(reading->surroundings, node->text);
 	return node->text.at ? 0 : fail(FAIL_MEMORY);
 }
 

@@ -16,6 +16,7 @@
 #include "config/profiles.h"
 #include "config/project.h"
 #include "config/settings/empty_sections.h"
+#include "config/settings/named_files.h"
 #include "config/settings/table.h"
 #include "config/settings/version.h"
 #include "config/version.h"
@@ -313,6 +314,8 @@ static void surround(const struct source *source, struct surroundings *out)
 
 	*out = (struct surroundings){0};
 	buf_init(&out->used, SETTINGS_FILE_MAX);
+	buf_init(&out->files, SETTINGS_FILE_MAX);
+	buf_init(&out->names, SETTINGS_FILE_MAX);
 	if (given)
 		out->given = given->environment;
 	if (given && given->is_background && source->name && source->name[0] == '/')
@@ -331,8 +334,10 @@ static int64_t digest_of(struct str text)
 }
 
 /* A sum, because the order in which the file uses its variables means nothing. */
-static int identify(const struct source *source, const struct buf *used, struct settings *settings)
+static int identify(const struct source *source, struct surroundings *surroundings,
+		    struct settings *settings)
 {
+	const struct buf *used = &surroundings->used;
 	const struct settings_override *given = source->overrides;
 	char path[PATH_MAX];
 	bool has_path = source->name && source->may_look && realpath(source->name, path);
@@ -347,7 +352,9 @@ static int identify(const struct source *source, const struct buf *used, struct 
 		settings->upstreams[0].route = digest_of(settings->upstreams[0].url.text);
 	if (given && given->used_variables)
 		buf_append_str(given->used_variables, buf_str(used));
-	return used->is_spoiled ? fail(FAIL_MEMORY) : 0;
+	if (source->name && source->may_look)
+		named_files_add(surroundings, str_from(source->name));
+	return used->is_spoiled ? fail(FAIL_MEMORY) : named_files_keep(surroundings, settings);
 }
 
 bool settings_stored_without_file(struct str stored)
@@ -406,8 +413,10 @@ static int load_tree(const struct source *source, struct arena *tree,
 	if (r == 0 && report->count > before)
 		r = SETTINGS_WRONG;
 	if (r == 0)
-		r = identify(source, &surroundings.used, settings);
+		r = identify(source, &surroundings, settings);
 	buf_fini_wiped(&surroundings.used);
+	buf_fini(&surroundings.files);
+	buf_fini(&surroundings.names);
 	if (r == 0 && source->overrides && source->overrides->adjust)
 		source->overrides->adjust(settings);
 	if (r == 0)
@@ -584,13 +593,7 @@ bool read_is_duplicate(struct reading *reading, const struct node *map, const st
 
 static bool is_upstream_name(struct str name)
 {
-	for (size_t i = 0; i < name.len; i++) {
-		char c = ascii_lower(name.at[i]);
-
-		if (!((c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '_' || c == '-'))
-			return false;
-	}
-	return name.len > 0 && name.len <= UPSTREAM_NAME_MAX;
+	return name.len > 0 && name.len <= UPSTREAM_NAME_MAX && str_is_word(name, "_-");
 }
 
 bool read_is_mapping(struct reading *reading, const char *what, const char *example,
@@ -617,7 +620,6 @@ static void write_example(const char *section, char *out, size_t size)
 	const struct setting *setting;
 	size_t length = strlen(section);
 
-	out[0] = '\0';
 	for (size_t i = 0; (setting = setting_at(i)); i++) {
 		struct str child = child_of(section, setting->name);
 		const char *value = setting->example ? setting->example : setting->default_value;
@@ -695,7 +697,7 @@ static int read_upstreams(struct reading *reading, struct node *map)
 
 static int read_key(struct reading *reading, const char *section, void *base, struct node *key)
 {
-	char path[PATH_MAX_BYTES], example[128];
+	char path[PATH_MAX_BYTES], example[128] = "";
 	const struct setting *setting;
 	int length = snprintf(path, sizeof(path), "%s%s%.*s", section, section[0] ? "." : "",
 			      STR_ARG(key->text));
@@ -717,7 +719,8 @@ static int read_key(struct reading *reading, const char *section, void *base, st
 		report_unknown(reading, section, key);
 		return 0;
 	}
-	write_example(path, example, sizeof(example));
+	if (key->value->kind != NODE_MAP)
+		write_example(path, example, sizeof(example));
 	if (!read_is_mapping(reading, section_words(path), example, key->value))
 		return 0;
 	if (str_equal(str_from(path), STR("upstreams")))

@@ -8,19 +8,13 @@
 #include "core/rules/tool_call.h"
 #include "core/secret.h"
 
-#include <ctype.h>
 #include <stdlib.h>
 
 enum { SERVER_NAME_MAX = 64, SERVER_CALLS_MAX = 256, PROFILE_SUGGESTION_SIZE = 256 };
 
 static bool is_word(struct str text, const char *punctuation)
 {
-	for (size_t i = 0; i < text.len; i++) {
-		if (!text.at[i] ||
-		    (!isalnum((unsigned char)text.at[i]) && !strchr(punctuation, text.at[i])))
-			return false;
-	}
-	return text.len > 0;
+	return text.len > 0 && str_is_word(text, punctuation);
 }
 
 bool settings_is_server_name(struct str name)

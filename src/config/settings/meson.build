@@ -9,6 +9,7 @@ sources += files(
   'hosts.c',
   'inherit.c',
   'mcp.c',
+  'named_files.c',
   'named_pattern.c',
   'pattern.c',
   'project.c',

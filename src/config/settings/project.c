@@ -49,10 +49,8 @@ static struct str qualify(const struct settings *settings, struct str name, int6
 static struct str digest_rules(struct settings *settings, size_t index)
 {
 	const struct settings_upstream *upstream = &settings->upstreams[index];
-	struct hasher hasher;
+	struct hasher hasher = hasher_of(upstream->service);
 
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, upstream->service);
 	hasher_add_part(&hasher, upstream->proxy);
 	for (size_t i = 0; i < settings->action_count; i++) {
 		const struct action *action = &settings->actions[i];

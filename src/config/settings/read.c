@@ -76,25 +76,31 @@ static const char *sample(const struct setting *setting)
 	return setting->example ? setting->example : setting->default_value;
 }
 
-static int read_node(struct reading *reading, const struct setting *setting, void *member,
-		     struct node *node)
+static void report_shape(struct reading *reading, const struct setting *setting,
+			 const struct node *node)
 {
 	static const char *const found[] = {"a single value", "a list", "a mapping"};
-	enum node_kind expected = shape_of(setting, node);
 	char mend[MEND_MAX];
 
-	if (setting->kind == KIND_VALUE)
-		return value_read_of_action(reading, setting, member, node);
 	snprintf(mend, sizeof(mend), "use %s, such as %s", setting_type(setting), sample(setting));
 	if (setting->kind == KIND_CHOICE)
 		list_choices(setting, mend);
-	if (is_nothing(node)) {
+	if (is_nothing(node))
 		value_report(reading, setting, node->place, mend, "has no value");
-		return 0;
-	}
-	if (node->kind != expected) {
+	else
 		value_report(reading, setting, node->place, mend, "is %s, but must be %s",
 			     found[node->kind], setting_type(setting));
+}
+
+static int read_node(struct reading *reading, const struct setting *setting, void *member,
+		     struct node *node)
+{
+	enum node_kind expected = shape_of(setting, node);
+
+	if (setting->kind == KIND_VALUE)
+		return value_read_of_action(reading, setting, member, node);
+	if (is_nothing(node) || node->kind != expected) {
+		report_shape(reading, setting, node);
 		return 0;
 	}
 	if (expected == NODE_LIST)

@@ -79,7 +79,7 @@ static int read_answer(struct reading *reading, const struct setting *setting, s
 		rest = str_from_index(rest, whole.len);
 	if (!value_is_pointer(rest) && !str_equal(node->text, whole))
 		return refuse(reading, setting, node, "is not a JSON pointer into the response",
-			      "put a slash before each name, as in /id or /data/0");
+			      "write /id or /data/0, or `response` for the whole body");
 	if (strstr(node->text.at, "/*") || strstr(node->text.at, "[*]") ||
 	    strstr(node->text.at, "[0]"))
 		return refuse(reading, setting, node, "uses a wildcard or an index in brackets",

@@ -16,16 +16,10 @@ enum { SCHEMA_MAX = 1024 * 1024, SECTION_MAX = 128 };
 
 #define FIELD_SCHEMA "#/$defs/field"
 
-static void write_pair(struct json_writer *json, const char *name, const char *value)
-{
-	json_name(json, name);
-	json_text(json, value);
-}
-
 static void write_ref(struct json_writer *json)
 {
 	json_open_object(json);
-	write_pair(json, "$ref", FIELD_SCHEMA);
+	json_put_c_text(json, "$ref", FIELD_SCHEMA);
 	json_close_object(json);
 }
 
@@ -41,11 +35,10 @@ static void write_types(struct json_writer *json, const char *path, const char *
 			const char *second)
 {
 	if (!second && !is_removable(path)) {
-		write_pair(json, "type", first);
+		json_put_c_text(json, "type", first);
 		return;
 	}
-	json_name(json, "type");
-	json_open_array(json);
+	json_put_array(json, "type");
 	json_text(json, first);
 	if (second)
 		json_text(json, second);
@@ -59,8 +52,7 @@ static void write_words(struct json_writer *json, const struct setting *setting)
 {
 	struct str rest = str_from(setting->range), word;
 
-	json_name(json, "enum");
-	json_open_array(json);
+	json_put_array(json, "enum");
 	while (str_split(&rest, '|', &word))
 		json_string(json, str_trim(word));
 	if (is_removable(setting->name))
@@ -75,23 +67,18 @@ static void write_range(struct json_writer *json, const char *range)
 	int64_t least, most;
 
 	require(middle);
-	if (value_count(str_of(range, (size_t)(middle - range)), &least)) {
-		json_name(json, "minimum");
-		json_integer(json, least);
-	}
-	if (value_count(str_from(middle + 4), &most)) {
-		json_name(json, "maximum");
-		json_integer(json, most);
-	}
+	if (value_count(str_of(range, (size_t)(middle - range)), &least))
+		json_put_integer(json, "minimum", least);
+	if (value_count(str_from(middle + 4), &most))
+		json_put_integer(json, "maximum", most);
 }
 
 /* A whole number, or text of that pattern. */
 static void write_number_or_text(struct json_writer *json, const char *path, const char *pattern)
 {
 	write_types(json, path, "integer", "string");
-	json_name(json, "minimum");
-	json_integer(json, 0);
-	write_pair(json, "pattern", pattern);
+	json_put_integer(json, "minimum", 0);
+	json_put_c_text(json, "pattern", pattern);
 }
 
 /* An array whose items are of one type. */
@@ -99,10 +86,9 @@ static void write_list(struct json_writer *json, const char *path, const char *t
 		       const char *range)
 {
 	write_types(json, path, "array", NULL);
-	json_name(json, "items");
-	json_open_object(json);
+	json_put_object(json, "items");
 	if (type)
-		write_pair(json, "type", type);
+		json_put_c_text(json, "type", type);
 	if (range)
 		write_range(json, range);
 	json_close_object(json);
@@ -122,9 +108,8 @@ static void write_status(struct json_writer *json, const char *path, const char 
 {
 	write_types(json, path, "integer", "array");
 	write_range(json, range);
-	json_name(json, "items");
-	json_open_object(json);
-	write_pair(json, "type", "integer");
+	json_put_object(json, "items");
+	json_put_c_text(json, "type", "integer");
 	write_range(json, range);
 	json_close_object(json);
 }
@@ -139,13 +124,12 @@ static void write_sections(struct json_writer *json, const char *path, const cha
 /* The word, or a list. */
 static void write_when(struct json_writer *json)
 {
-	json_name(json, "anyOf");
-	json_open_array(json);
+	json_put_array(json, "anyOf");
 	json_open_object(json);
-	write_pair(json, "const", "always");
+	json_put_c_text(json, "const", "always");
 	json_close_object(json);
 	json_open_object(json);
-	write_pair(json, "type", "array");
+	json_put_c_text(json, "type", "array");
 	json_name(json, "items");
 	write_section(json, "actions.*.approval.when.*");
 	json_close_object(json);
@@ -170,8 +154,8 @@ static void write_scalar_type(struct json_writer *json, const struct setting *se
 		return;
 	case KIND_DURATION:
 		write_types(json, setting->name, "string", NULL);
-		write_pair(json, "pattern",
-			   "^([Ff]orever|FOREVER|0|(PT?)?([0-9][0-9.]* *[A-Za-z]+ *)+)$");
+		json_put_c_text(json, "pattern",
+				"^([Ff]orever|FOREVER|0|(PT?)?([0-9][0-9.]* *[A-Za-z]+ *)+)$");
 		return;
 	case KIND_CHOICE:
 		write_words(json, setting);
@@ -228,7 +212,7 @@ static void write_type(struct json_writer *json, const struct setting *setting)
 		write_map_of_fields(json, setting->name);
 		return;
 	case KIND_ITEM:
-		write_pair(json, "$ref", FIELD_SCHEMA);
+		json_put_c_text(json, "$ref", FIELD_SCHEMA);
 		return;
 	case KIND_STATUS:
 		write_status(json, setting->name, setting->range);
@@ -266,7 +250,7 @@ static void write_setting(struct json_writer *json, const struct setting *settin
 		write_short(json, setting);
 	else
 		write_type(json, setting);
-	write_pair(json, "description", setting->help);
+	json_put_c_text(json, "description", setting->help);
 	json_close_object(json);
 }
 
@@ -307,10 +291,8 @@ static void write_required(struct json_writer *json, struct str section)
 		if (!setting->is_required || setting->is_for_routes ||
 		    !is_below(section, name, &child) || section.len + 1 + child.len != name.len)
 			continue;
-		if (!is_open) {
-			json_name(json, "required");
-			json_open_array(json);
-		}
+		if (!is_open)
+			json_put_array(json, "required");
 		is_open = true;
 		json_string(json, child);
 	}
@@ -335,8 +317,7 @@ static void write_properties(struct json_writer *json, const char *section)
 {
 	const struct setting *setting;
 
-	json_name(json, "properties");
-	json_open_object(json);
+	json_put_object(json, "properties");
 	for (size_t i = 0; (setting = setting_at(i)); i++) {
 		struct str child;
 
@@ -386,8 +367,7 @@ static void write_keys(struct json_writer *json, const char *section)
 		json_name(json, "not");
 		json_raw(json, STR("{\"type\":\"object\",\"required\":[\"route\",\"tool\"]}"));
 	}
-	json_name(json, "additionalProperties");
-	json_boolean(json, false);
+	json_put_boolean(json, "additionalProperties", false);
 }
 
 /* The members of the object that the rows below `section` make; as deep as names have dots. */
@@ -419,14 +399,11 @@ int settings_write_schema(FILE *out)
 	struct buf text;
 	bool is_whole;
 
-	buf_init(&text, SCHEMA_MAX);
-	json_writer_init(&json, &text);
-	json_open_object(&json);
-	write_pair(&json, "$schema", "https://json-schema.org/draft/2020-12/schema");
-	write_pair(&json, "title", "Counterfoil gateway configuration");
+	json_begin_object(&json, &text, SCHEMA_MAX);
+	json_put_c_text(&json, "$schema", "https://json-schema.org/draft/2020-12/schema");
+	json_put_c_text(&json, "title", "Counterfoil gateway configuration");
 	write_members(&json, "");
-	json_name(&json, "$defs");
-	json_open_object(&json);
+	json_put_object(&json, "$defs");
 	json_name(&json, "field");
 	write_section(&json, "actions.*.fields.*");
 	json_close_object(&json);

@@ -29,10 +29,40 @@ bool settings_row_at(size_t index, struct settings_row *out_row)
 	return true;
 }
 
+static void *copy_array(struct arena *mem, const void *items, size_t count, size_t size)
+{
+	void *copy = arena_zalloc(mem, (count + 1) * size);
+
+	return copy && count ? memcpy(copy, items, count * size) : copy;
+}
+
+struct settings *settings_copy(struct settings *original)
+{
+	struct settings *copy = calloc(1, sizeof(*copy));
+
+	if (!copy)
+		return NULL;
+	memcpy(copy, original, offsetof(struct settings, mem));
+	arena_init(&copy->mem, SETTINGS_MEMORY_MAX);
+	copy->patterns = NULL;
+	copy->original = original;
+	original->copies++;
+	copy->upstreams = copy_array(&copy->mem, original->upstreams,
+				     original->upstream_count + original->mcp.server_count,
+				     sizeof(*copy->upstreams));
+	copy->actions = copy_array(&copy->mem, original->actions, original->action_count,
+				   sizeof(*copy->actions));
+	if (copy->upstreams && copy->actions)
+		return copy;
+	settings_free(copy);
+	return NULL;
+}
+
 void settings_free(struct settings *settings)
 {
-	if (!settings)
+	if (!settings || atomic_fetch_sub(&settings->copies, 1) > 0)
 		return;
+	settings_free(settings->original);
 	for (struct settings_pattern *pattern = settings->patterns; pattern;
 	     pattern = pattern->next)
 		matcher_fini(&pattern->matcher);

@@ -16,8 +16,7 @@ static const struct setting listener_rows[] = {
 	 .at = IN(version),
 	 .default_value = "2",
 	 .range = "2 to 2",
-	 .help = "The format of this file. It is required. `counterfoil config upgrade` converts a "
-		 "file from a release that did not need it."},
+	 .help = "The format of this file. It is required."},
 	{.name = "listen",
 	 .kind = KIND_ADDRESS,
 	 .at = IN(listen),

@@ -126,6 +126,9 @@ const char *setting_short_name(const struct setting *setting);
 /* "a duration", "a size", … */
 const char *setting_type(const struct setting *setting);
 
+/* The required settings of an action, in the table's order, and then NULL. */
+const struct setting *setting_required_at(size_t index);
+
 /* The setting of that path, or NULL. */
 const struct setting *setting_find(struct str path);
 

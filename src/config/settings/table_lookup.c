@@ -3,6 +3,18 @@
  */
 #include "config/settings/table.h"
 
+#include "base/err.h"
+
+#include <pthread.h>
+#include <stdlib.h>
+
+enum { SETTINGS_MAX = 1024, SETTING_NAME_MAX = 128 };
+
+/* A large file looks up tens of thousands of names. */
+static const struct setting *sorted[SETTINGS_MAX], *required[SETTINGS_MAX];
+static size_t sorted_count;
+static pthread_once_t is_indexed = PTHREAD_ONCE_INIT;
+
 /* In the order of enum setting_kind. */
 static const char *const type_names[KIND_COUNT_OF] = {
 	[KIND_ADDRESS] = "host:port",
@@ -91,28 +103,65 @@ const char *setting_type(const struct setting *setting)
 	return type_names[setting->kind];
 }
 
+static int compare_names(const void *a, const void *b)
+{
+	return strcmp((*(const struct setting *const *)a)->name,
+		      (*(const struct setting *const *)b)->name);
+}
+
+static void index_table(void)
+{
+	const struct setting *setting, **next_required = required;
+
+	while ((setting = setting_at(sorted_count))) {
+		require(sorted_count + 1 < SETTINGS_MAX);
+		sorted[sorted_count++] = setting;
+		if (setting->is_required && setting_owner(setting) == OWNER_ACTION)
+			*next_required++ = setting;
+	}
+	qsort(sorted, sorted_count, sizeof(const struct setting *), compare_names);
+}
+
+const struct setting *setting_required_at(size_t index)
+{
+	pthread_once(&is_indexed, index_table);
+	return required[index];
+}
+
+/* The first setting by name that starts with `prefix`; or NULL. */
+static const struct setting *find_prefix(struct str prefix)
+{
+	size_t low = 0, high;
+
+	pthread_once(&is_indexed, index_table);
+	for (high = sorted_count; low < high;) {
+		size_t middle = (low + high) / 2;
+
+		if (str_compare(str_from(sorted[middle]->name), prefix) < 0)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low < sorted_count && str_starts_with(str_from(sorted[low]->name), prefix)
+		       ? sorted[low]
+		       : NULL;
+}
+
 const struct setting *setting_find(struct str path)
 {
-	const struct setting *setting;
+	const struct setting *setting = find_prefix(path);
 
-	for (size_t i = 0; (setting = setting_at(i)); i++) {
-		if (str_equal(path, str_from(setting->name)))
-			return setting;
-	}
-	return NULL;
+	return setting && !setting->name[path.len] ? setting : NULL;
 }
 
 bool setting_is_section(struct str path)
 {
-	const struct setting *setting;
+	char prefix[SETTING_NAME_MAX];
 
-	for (size_t i = 0; (setting = setting_at(i)); i++) {
-		struct str name = str_from(setting->name);
-
-		if (name.len > path.len && name.at[path.len] == '.' && str_starts_with(name, path))
-			return true;
-	}
-	return false;
+	if (path.len >= sizeof(prefix))
+		return false;
+	*(char *)mempcpy(prefix, path.len ? path.at : "", path.len) = '.';
+	return find_prefix(str_of(prefix, path.len + 1)) != NULL;
 }
 
 bool setting_is_short(const struct setting *setting)

@@ -138,12 +138,6 @@ int value_address(struct str text, struct arena *mem, struct settings_address *o
 	return 0;
 }
 
-static bool is_host_character(char c)
-{
-	c = ascii_lower(c);
-	return (c >= 'a' && c <= 'z') || ascii_is_digit(c) || c == '.' || c == '-' || c == '_';
-}
-
 /* A name of letters, digits, '-', '_' and dots; what looks like IPv4 must be it. */
 static bool is_host_name(struct str host)
 {
@@ -154,7 +148,7 @@ static bool is_host_name(struct str host)
 	if (host.len == 0 || host.len > 253 || host.at[0] == '.' || host.at[0] == '-')
 		return false;
 	for (size_t i = 0; i < host.len; i++) {
-		if (!is_host_character(host.at[i]))
+		if (!ascii_is_word(host.at[i], ".-_"))
 			return false;
 		if (host.at[i] == '.' && i > 0 && host.at[i - 1] == '.')
 			return false;
@@ -162,11 +156,6 @@ static bool is_host_name(struct str host)
 			has_only_digits && (ascii_is_digit(host.at[i]) || host.at[i] == '.');
 	}
 	return !has_only_digits || read_numeric(host, &is_ipv6, bytes);
-}
-
-static bool is_path_character(char c)
-{
-	return is_host_character(c) || (c != '\0' && strchr("/~!$&'()*+,;=:@%", c));
 }
 
 static bool is_dot_segment(struct str segment)
@@ -180,7 +169,7 @@ static bool is_base_path(struct str path)
 	struct str rest = str_from_index(path, 1), segment;
 
 	for (size_t i = 0; i < path.len; i++) {
-		if (!is_path_character(path.at[i]))
+		if (!ascii_is_word(path.at[i], ".-_/~!$&'()*+,;=:@%"))
 			return false;
 		if (path.at[i] != '%')
 			continue;
@@ -304,11 +293,7 @@ int value_url(struct str text, struct arena *mem, struct settings_url *out_url,
 
 bool value_is_url_text(struct str text)
 {
-	for (size_t i = 0; i < text.len; i++) {
-		if (text.at[i] <= ' ' || text.at[i] >= 0x7f || text.at[i] == '#')
-			return false;
-	}
-	return true;
+	return str_is_within(text, '!', '~') && !str_contains(text, STR("#"));
 }
 
 int value_endpoint(struct str text, struct arena *mem, struct settings_url *out_url,
@@ -453,13 +438,7 @@ int value_method(struct str text, struct value_refusal *out_refusal)
 
 bool value_is_plain(struct str text)
 {
-	for (size_t i = 0; i < text.len; i++) {
-		unsigned char c = (unsigned char)text.at[i];
-
-		if (c < 0x20 || c == 0x7f)
-			return false;
-	}
-	return text.len > 0;
+	return text.len > 0 && !str_has_control(text);
 }
 
 bool value_is_pointer(struct str text)

@@ -83,6 +83,8 @@ static struct str read_variable(struct surroundings *variables, const char *name
 				   ? variables_find(variables->given, str_from(name))
 				   : str_from(getenv(name));
 
+	if (variables)
+		buf_append(&variables->names, name, strlen(name) + 1);
 	if (variables && value.at &&
 	    !variables_find(buf_str(&variables->used), str_from(name)).at) {
 		buf_printf(&variables->used, "%s=%.*s", name, STR_ARG(value));
@@ -185,7 +187,8 @@ int variables_expand(const struct expansion *expansion, struct node *node)
 struct str surroundings_path(const struct surroundings *surroundings, struct str path,
 			     struct arena *mem)
 {
-	if (!surroundings || !path.len || path.at[0] == '/' || str_contains(path, STR("://")))
+	if (!surroundings || !path.len || path.at[0] == '/' || str_contains(path, STR("://")) ||
+	    str_find(path, '\0') < path.len)
 		return arena_str(mem, path);
 	return arena_printf(mem, "%.*s%.*s", STR_ARG(surroundings->directory), STR_ARG(path));
 }

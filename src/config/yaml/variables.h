@@ -14,6 +14,9 @@ struct surroundings {
 	struct str given;     /* `at` NULL: this process's environment */
 	struct buf used;      /* each variable that was read, once */
 	struct str directory; /* of relative paths, with a final slash; empty: the working one */
+	struct buf files;     /* see settings/named_files.h: paths, each followed by a NUL */
+	uint64_t files_digest;
+	struct buf names; /* of the variables that were looked up, set or not, likewise */
 };
 
 struct expansion {

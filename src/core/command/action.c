@@ -47,13 +47,7 @@ const struct action_field *action_field_enter(const struct action_field *fields,
 
 bool action_is_named_like_method(struct str name)
 {
-	for (size_t i = 0; i < name.len; i++) {
-		char c = name.at[i];
-
-		if ((c < 'A' || c > 'Z') && c != '-' && c != '_')
-			return false;
-	}
-	return true;
+	return str_span(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ-_") == name.len;
 }
 
 const struct action_field *action_summary_field(const struct action *action, struct str name)
@@ -94,4 +88,16 @@ bool action_can_prove_absence(const struct action *action)
 
 	return probe->scan.is_declared ? probe->scan.is_consistent
 				       : memcmp(probe->absent, none, sizeof(none)) != 0;
+}
+
+bool action_key_has_field(const struct action *action, struct str field)
+{
+	for (size_t i = 0; i < action->unique.count; i++) {
+		struct str part = action->unique.by[i].pointer;
+
+		if (part.len && str_starts_with(field, part) &&
+		    (field.len == part.len || field.at[part.len] == '/'))
+			return true;
+	}
+	return false;
 }

@@ -208,4 +208,7 @@ bool action_is_named_like_method(struct str name);
 
 const char *field_type_name(enum field_type type);
 
+/* Is the JSON pointer `field` at or below a part of its `unique.by`? */
+bool action_key_has_field(const struct action *action, struct str field);
+
 #endif

@@ -64,15 +64,6 @@ static int new_string(struct reading *reading, struct str text, struct json_valu
 
 /* Strings */
 
-static size_t count_characters(struct str text)
-{
-	size_t count = 0;
-
-	for (size_t i = 0; i < text.len; i++)
-		count += ((unsigned char)text.at[i] & 0xc0) != 0x80;
-	return count;
-}
-
 /* A text with a NUL inside matches nothing, lest the part behind it go unseen. */
 static int matches(struct reading *reading, const struct spot *spot, struct str text,
 		   bool *out_does)
@@ -119,7 +110,7 @@ static int check_string(struct reading *reading, const struct spot *spot,
 			const struct json_value *given, struct str text)
 {
 	const struct action_field *field = spot->field;
-	size_t length = count_characters(text);
+	size_t length = str_count_characters(text);
 
 	if (field->has_minimum_length && length < field->minimum_length)
 		return fault_tell(reading, spot, given,

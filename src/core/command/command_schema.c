@@ -30,8 +30,7 @@ void command_schema(struct json_writer *json, const struct action *action)
 	};
 
 	json_open_object(json);
-	json_name(json, "$schema");
-	json_text(json, "https://json-schema.org/draft/2020-12/schema");
+	json_put_c_text(json, "$schema", "https://json-schema.org/draft/2020-12/schema");
 	write_text(json, "title", action->name);
 	write_text(json, "description", action->summary);
 	if (action->has_fields)
@@ -50,8 +49,7 @@ static void write_size(struct json_writer *json, const char *name, bool is_set, 
 {
 	if (!is_set)
 		return;
-	json_name(json, name);
-	json_integer(json, size > INT64_MAX ? INT64_MAX : (int64_t)size);
+	json_put_integer(json, name, size > INT64_MAX ? INT64_MAX : (int64_t)size);
 }
 
 /* A whole tree as one value; `name` is NULL for an item of an array. */
@@ -90,10 +88,8 @@ static void write_required(struct json_writer *json, const struct record *record
 
 static void write_record(struct json_writer *json, const struct record *record, struct str token)
 {
-	json_name(json, "type");
-	json_text(json, "object");
-	json_name(json, "properties");
-	json_open_object(json);
+	json_put_c_text(json, "type", "object");
+	json_put_object(json, "properties");
 	for (size_t i = 0; i < record->field_count; i++) {
 		json_name_str(json, record->fields[i].name);
 		write_field(json, record, &record->fields[i]);
@@ -101,8 +97,7 @@ static void write_record(struct json_writer *json, const struct record *record, 
 	write_token(json, record, token);
 	json_close_object(json);
 	write_required(json, record);
-	json_name(json, "additionalProperties");
-	json_boolean(json, record->keeps_unknown);
+	json_put_boolean(json, "additionalProperties", record->keeps_unknown);
 }
 
 /* A token at the top of the body that no field is declared for is allowed nevertheless. */
@@ -115,10 +110,9 @@ static void write_token(struct json_writer *json, const struct record *record, s
 		return;
 	json_name_str(json, name);
 	json_open_object(json);
-	json_name(json, "type");
-	json_text(json, "string");
-	json_name(json, "description");
-	json_text(json, "The idempotency key. Send the same value on every retry.");
+	json_put_c_text(json, "type", "string");
+	json_put_c_text(json, "description",
+			"The idempotency key. Send the same value on every retry.");
 	json_close_object(json);
 }
 
@@ -134,10 +128,8 @@ static void write_required(struct json_writer *json, const struct record *record
 	for (size_t i = 0; i < record->field_count; i++) {
 		if (!must_be_sent(&record->fields[i]))
 			continue;
-		if (!is_open) {
-			json_name(json, "required");
-			json_open_array(json);
-		}
+		if (!is_open)
+			json_put_array(json, "required");
 		is_open = true;
 		json_string(json, record->fields[i].name);
 	}
@@ -185,16 +177,14 @@ static void write_shape(struct json_writer *json, const struct record *beside,
 	bool has_branches = field->is_nullable && field->type == FIELD_OBJECT && field->fields;
 
 	if (has_branches) {
-		json_name(json, "anyOf");
-		json_open_array(json);
+		json_put_array(json, "anyOf");
 		json_open_object(json);
 	}
 	write_inner(json, beside, field);
 	if (has_branches) {
 		json_close_object(json);
 		json_open_object(json);
-		json_name(json, "type");
-		json_text(json, "null");
+		json_put_c_text(json, "type", "null");
 		json_close_object(json);
 		json_close_array(json);
 	}
@@ -204,8 +194,7 @@ static void write_mark(struct json_writer *json, const char *name, bool is_set)
 {
 	if (!is_set)
 		return;
-	json_name(json, name);
-	json_boolean(json, true);
+	json_put_boolean(json, name, true);
 }
 
 static void write_field(struct json_writer *json, const struct record *beside,
@@ -241,8 +230,8 @@ static const char *const type_names[FIELD_TYPE_COUNT] = {
 
 static void write_reference_rules(struct json_writer *json)
 {
-	json_name(json, "pattern");
-	json_text(json, "^(([A-Za-z0-9._/:-]+@)?(sha256:[0-9A-Fa-f]{64}|sha512:[0-9A-Fa-f]{128})|"
+	json_put_c_text(json, "pattern",
+			"^(([A-Za-z0-9._/:-]+@)?(sha256:[0-9A-Fa-f]{64}|sha512:[0-9A-Fa-f]{128})|"
 			"[0-9A-Fa-f]{40}|[0-9A-Fa-f]{64})$");
 }
 
@@ -265,10 +254,8 @@ static void write_type(struct json_writer *json, const struct action_field *fiel
 		json_close_array(json);
 	if (field->type == FIELD_REFERENCE)
 		write_reference_rules(json);
-	if (field->type == FIELD_TIMESTAMP) {
-		json_name(json, "format");
-		json_text(json, "date-time");
-	}
+	if (field->type == FIELD_TIMESTAMP)
+		json_put_c_text(json, "format", "date-time");
 }
 
 static bool is_repeated(struct str pattern, size_t i)
@@ -347,11 +334,9 @@ static void write_string_rules(struct json_writer *json, const struct record *be
 	write_size(json, "maxLength", field->has_maximum_length, field->maximum_length);
 	/* A currency is brought to upper case before its pattern is looked at. */
 	if (is_currency) {
-		json_name(json, "pattern");
-		json_text(json, "^[A-Za-z]{3}$");
+		json_put_c_text(json, "pattern", "^[A-Za-z]{3}$");
 	} else if (is_pattern_told(field)) {
-		json_name(json, "pattern");
-		json_string(json, field->pattern_text);
+		json_pair(json, "pattern", field->pattern_text);
 	}
 }
 
@@ -365,8 +350,7 @@ static void write_money_rules(struct json_writer *json, const struct action_fiel
 		snprintf(pattern, sizeof(pattern), "^-?(0|[1-9][0-9]*)(\\.[0-9]{1,%d})?$", digits);
 	else
 		snprintf(pattern, sizeof(pattern), "^-?(0|[1-9][0-9]*)$");
-	json_name(json, "pattern");
-	json_text(json, pattern);
+	json_put_c_text(json, "pattern", pattern);
 }
 
 /* Choices as they stand, where a value can be spelled in one way only. */
@@ -379,8 +363,7 @@ static void write_choices(struct json_writer *json, const struct record *beside,
 
 	if (!has_one_spelling || record_has_currency(beside, field))
 		return;
-	json_name(json, "enum");
-	json_open_array(json);
+	json_put_array(json, "enum");
 	for (size_t i = 0; i < field->choice_count; i++) {
 		if (field->choices[i]->type != JSON_NULL || !field->is_nullable)
 			write_value(json, NULL, field->choices[i]);

@@ -144,11 +144,7 @@ static enum money_fault find_currency(struct str currency, const struct currency
 
 static bool are_digits(struct str text)
 {
-	for (size_t i = 0; i < text.len; i++) {
-		if (text.at[i] < '0' || text.at[i] > '9')
-			return false;
-	}
-	return text.len > 0;
+	return text.len > 0 && str_is_within(text, '0', '9');
 }
 
 /* Digits with an optional minus sign and fraction. */

@@ -62,11 +62,8 @@ static size_t last_at(struct str text)
 
 static bool is_well_formed(struct str text)
 {
-	for (size_t i = 0; i < text.len; i++) {
-		if ((unsigned char)text.at[i] <= ' ' || text.at[i] == 0x7f)
-			return false;
-	}
-	return text.len >= 1 && text.len <= REFERENCE_LENGTH_MAX;
+	return text.len >= 1 && text.len <= REFERENCE_LENGTH_MAX && !str_has_control(text) &&
+	       !str_contains(text, STR(" "));
 }
 
 /* "SHA256:" too: it is meant as one, and said wrongly. */
@@ -108,15 +105,7 @@ static bool is_commit(struct str text)
 /* registry.example:5000/team/app:1.2 */
 static bool is_name(struct str name)
 {
-	for (size_t i = 0; i < name.len; i++) {
-		char c = name.at[i];
-		bool is_letter = ascii_lower(c) >= 'a' && ascii_lower(c) <= 'z';
-
-		if (!is_letter && !(c >= '0' && c <= '9') && c != '.' && c != '_' && c != '-' &&
-		    c != '/' && c != ':')
-			return false;
-	}
-	return name.len > 0;
+	return name.len > 0 && str_is_word(name, "._-/:");
 }
 
 /* A copy, in lower case from `from` on. */

@@ -77,27 +77,17 @@ static struct str inner(struct str path, bool *out_has_slash)
 	return path;
 }
 
-static bool is_word(char c)
-{
-	return (ascii_lower(c) >= 'a' && ascii_lower(c) <= 'z') || (c >= '0' && c <= '9') ||
-	       c == '_';
-}
-
 static bool is_parameter_name(struct str name)
 {
-	for (size_t i = 0; i < name.len; i++) {
-		if (!is_word(name.at[i]))
-			return false;
-	}
-	return name.len >= 1 && name.len <= PARAMETER_LENGTH_MAX &&
-	       !(name.at[0] >= '0' && name.at[0] <= '9');
+	return name.len >= 1 && name.len <= PARAMETER_LENGTH_MAX && str_is_word(name, "_") &&
+	       !ascii_is_digit(name.at[0]);
 }
 
 struct str route_leading_name(struct str text)
 {
 	size_t length = 0;
 
-	while (length < text.len && is_word(text.at[length]))
+	while (length < text.len && ascii_is_word(text.at[length], "_"))
 		length++;
 	return str_of(text.at, is_parameter_name(str_of(text.at, length)) ? length : 0);
 }
@@ -151,7 +141,7 @@ static bool has_colon_parameter(struct str text)
 {
 	size_t colon = str_find(text, ':');
 
-	if (colon + 1 >= text.len || !is_word(text.at[colon + 1]) ||
+	if (colon + 1 >= text.len || !ascii_is_word(text.at[colon + 1], "_") ||
 	    str_starts_with(text, STR("-:")))
 		return false;
 	return colon == 0 || strchr(".-_(@=~", text.at[colon - 1]) ||

@@ -73,13 +73,6 @@ int multipart_canonical_without(struct str body, const struct media_type *media_
 	return buf_append_byte(out, 'e') == 0 ? 0 : FAIL_MEMORY;
 }
 
-static bool is_boundary_byte(char c)
-{
-	if ((c >= '0' && c <= '9') || (ascii_lower(c) >= 'a' && ascii_lower(c) <= 'z'))
-		return true;
-	return c != '\0' && strchr("'()+_,-./:=? ", c);
-}
-
 static int read_boundary(const struct media_type *media_type, char *room, struct str *out_boundary,
 			 struct fingerprint_error *out_error)
 {
@@ -87,9 +80,7 @@ static int read_boundary(const struct media_type *media_type, char *room, struct
 	bool is_good = boundary.len > 0 && boundary.len <= MULTIPART_BOUNDARY_MAX &&
 		       boundary.at[boundary.len - 1] != ' ';
 
-	for (size_t i = 0; is_good && i < boundary.len; i++)
-		is_good = is_boundary_byte(boundary.at[i]);
-	if (!is_good)
+	if (!is_good || !str_is_word(boundary, "'()+_,-./:=? "))
 		return fingerprint_refuse(out_error,
 					  "The Content-Type needs a valid boundary of 1 to %d "
 					  "characters (RFC 2046 section 5.1.1).",

@@ -515,20 +515,15 @@ static int write_shown(const struct approval_question *question, struct arena *m
 	struct json_writer json;
 	struct buf out;
 
-	buf_init(&out, SHOWN_MAX);
-	json_writer_init(&json, &out);
-	json_open_object(&json);
-	json_name(&json, "summary");
-	json_string(&json, question->summary);
-	json_name(&json, "consequence");
-	json_string(&json, question->consequence);
+	json_begin_object(&json, &out, SHOWN_MAX);
+	json_pair(&json, "summary", question->summary);
+	json_pair(&json, "consequence", question->consequence);
 	json_name(&json, "reversible");
 	if (question->says_reversible)
 		json_boolean(&json, question->is_reversible);
 	else
 		json_null(&json);
-	json_name(&json, "class");
-	json_string(&json, question->class_name);
+	json_pair(&json, "class", question->class_name);
 	json_name(&json, "command");
 	add_comma(&json);
 	(void)buf_append_str(&out, question->command);

@@ -14,11 +14,6 @@ static bool is_blank(uint32_t c)
 	return c == ' ' || c == '\t' || c == '\r' || c == '\n';
 }
 
-static bool is_letter(char c)
-{
-	return ascii_lower(c) >= 'a' && ascii_lower(c) <= 'z';
-}
-
 static bool names_gateway(const struct json_value *value)
 {
 	return value->type == JSON_STRING &&
@@ -49,7 +44,7 @@ static bool is_distinctive(const struct rule_marker *rule)
 	size_t letters = 0;
 
 	for (size_t i = 0; i < rule->append->string.len; i++)
-		letters += is_letter(rule->append->string.at[i]);
+		letters += ascii_is_letter(rule->append->string.at[i]);
 	return rule->format == MARKER_BASE32 || letters > strlen("marker");
 }
 
@@ -322,7 +317,7 @@ static struct str take_name(struct str *source)
 	struct str name = str_of(source->at, 0);
 
 	while (name.len < source->len &&
-	       (is_letter(name.at[name.len]) || name.at[name.len] == '_' ||
+	       (ascii_is_letter(name.at[name.len]) || name.at[name.len] == '_' ||
 		(name.at[name.len] >= '0' && name.at[name.len] <= '9')))
 		name.len++;
 	*source = str_from_index(*source, name.len);

@@ -216,15 +216,7 @@ static bool is_partial(struct judging *judging, size_t seen)
 
 static bool is_in_business_key(const struct action *action, struct str field)
 {
-	for (size_t i = 0; action->contract == CONTRACT_BUSINESS_KEY && i < action->unique.count;
-	     i++) {
-		struct str part = action->unique.by[i].pointer;
-
-		if (part.len && str_starts_with(field, part) &&
-		    (field.len == part.len || field.at[part.len] == '/'))
-			return true;
-	}
-	return false;
+	return action->contract == CONTRACT_BUSINESS_KEY && action_key_has_field(action, field);
 }
 
 /* The loader rejects server_assigned for a part of `by`. */
@@ -581,8 +573,7 @@ static void write_mark(const struct rule_inquiry *inquiry, struct str service, c
 	uint8_t how[] = {(uint8_t)(inquiry->found_as >> 8), (uint8_t)inquiry->found_as,
 			 inquiry->has_absent_empty};
 
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, service);
+	hasher = hasher_of(service);
 	hasher_add_part(&hasher, marked_target(inquiry->get));
 	hasher_add_part(&hasher, inquiry->found_at);
 	hasher_add_part(&hasher, inquiry->absent_empty);

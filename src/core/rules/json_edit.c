@@ -1,6 +1,7 @@
 /* Edits JSON as text (see json_edit.h), after the strict reader has accepted it. */
 #include "core/rules/json_edit.h"
 
+#include "core/text.h"
 #include "json/scan.h"
 
 enum { ESCAPE_FACTOR = 6 }; /* \u0000 */
@@ -27,17 +28,13 @@ struct str json_pointer_take(struct str *pointer, struct arena *mem)
 
 struct str json_quote(struct str text, struct arena *mem)
 {
-	struct str quoted = str_of(NULL, 0);
 	struct json_writer json;
 	struct buf out;
 
 	buf_init(&out, ESCAPE_FACTOR * text.len + 2);
 	json_writer_init(&json, &out);
 	json_string(&json, text);
-	if (!out.is_spoiled)
-		quoted = arena_str(mem, buf_str(&out));
-	buf_fini(&out);
-	return quoted;
+	return text_take(&out, mem);
 }
 
 static bool has_alias(const struct json_value *object, struct str name)

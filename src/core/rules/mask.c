@@ -98,7 +98,7 @@ bool mask_is_label(struct str name)
 
 bool mask_is_labelled_value(struct str name)
 {
-	return name_is_among(name, "*value");
+	return str_ends_with_nocase(name, STR("value"));
 }
 
 bool mask_has_secret_label(const struct action *action, const struct json_value *object)
@@ -226,7 +226,7 @@ static bool take_userinfo(struct scan *scan)
 static bool take_element(struct scan *scan)
 {
 	struct str tag = str_from_index(scan->rest, 1), name;
-	char closing[NAME_MAX_BYTES + 2] = "</";
+	char closing[NAME_MAX_BYTES + 2];
 	size_t end;
 
 	if (scan->rest.at[0] != '<')
@@ -241,6 +241,7 @@ static bool take_element(struct scan *scan)
 		return true;
 	}
 	keep(scan, end == 0);
+	memcpy(closing, "</", 2);
 	memcpy(closing + 2, name.at, name.len);
 	hide(scan, str_index(scan->rest, str_of(closing, name.len + 2)));
 	return true;

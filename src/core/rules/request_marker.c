@@ -69,18 +69,7 @@ struct str request_marker_fill(struct str text, struct str value, struct arena *
 
 bool request_marker_is_same_text(struct str a, struct str b)
 {
-	size_t i = 0, j = 0;
-
-	for (;; i++, j++) {
-		while (i < a.len && json_is_space(a.at[i]))
-			i++;
-		while (j < b.len && json_is_space(b.at[j]))
-			j++;
-		if (i == a.len || j == b.len)
-			return i == a.len && j == b.len;
-		if (ascii_lower(a.at[i]) != ascii_lower(b.at[j]))
-			return false;
-	}
+	return text_equal_without(a, b, " \t\r\n");
 }
 
 /* The first string that passes the test. The JSON reader's depth limit bounds the recursion. */
@@ -116,15 +105,10 @@ enum marker_match request_marker_match(const struct json_value *item, struct str
 static void write_value(struct json_writer *json, const char *name, const struct json_value *value,
 			struct arena *mem)
 {
-	struct str text;
-
 	if (!value)
 		return;
 	json_name(json, name);
-	if (json_canonical_str(value, mem, &text) == 0)
-		json_raw(json, text);
-	else
-		json->out->is_spoiled = true;
+	json_tree(json, value, mem);
 }
 
 void request_marker_write(const struct rule_marker *rule, struct str value, struct arena *mem,
@@ -151,11 +135,8 @@ void request_marker_write(const struct rule_marker *rule, struct str value, stru
 
 static int read_number(const struct json_value *object, const char *name)
 {
-	const struct json_value *value = json_member(object, str_from(name));
-	int64_t number = 0;
+	int64_t number = json_member_integer(object, name, 0);
 
-	if (!value || value->type != JSON_NUMBER || !json_number_to_i64(&value->number, &number))
-		return 0;
 	return number > 0 && number <= INT32_MAX ? (int)number : 0;
 }
 

@@ -143,11 +143,7 @@ static bool can_adopt(const struct json_value *value)
 	if (value->type != JSON_STRING || value->string.len < ADOPTED_MIN ||
 	    value->string.len > ADOPTED_MAX)
 		return false;
-	for (size_t i = 0; i < value->string.len; i++) {
-		if (!text_is_unreserved(value->string.at[i]))
-			return false;
-	}
-	return true;
+	return str_is_word(value->string, "-._~");
 }
 
 static struct str set_value(struct edit *edit, const struct json_slot *slot)
@@ -255,7 +251,6 @@ static struct str write_field(struct edit *edit, struct str form, struct str old
 			      struct str value)
 {
 	size_t start = old.len ? (size_t)(old.at - form.at) : form.len;
-	struct str text = str_of(NULL, 0);
 	struct buf out;
 
 	buf_init(&out, MARKER_MEMORY);
@@ -266,10 +261,7 @@ static struct str write_field(struct edit *edit, struct str form, struct str old
 	buf_append_byte(&out, '=');
 	form_encode(value, &out);
 	buf_append_str(&out, str_from_index(form, start + old.len));
-	if (!out.is_spoiled)
-		text = arena_str(edit->mem, buf_str(&out));
-	buf_fini(&out);
-	return checked(edit, text);
+	return checked(edit, text_take(&out, edit->mem));
 }
 
 /* `form` with `suffix` after the value of its parameter `pair`, which keeps its own encoding. */

@@ -180,11 +180,7 @@ static bool is_zero(const struct json_value *value)
 {
 	if (!value || value->type != JSON_STRING)
 		return value && value->type == JSON_NUMBER && !value->number.digits.len;
-	for (size_t i = 0; i < value->string.len; i++) {
-		if (value->string.at[i] != '0')
-			return false;
-	}
-	return value->string.len > 0;
+	return value->string.len > 0 && str_is_within(value->string, '0', '0');
 }
 
 /*
@@ -465,11 +461,9 @@ bool response_is_page(struct str content_type, struct str body)
 /* JSON-RPC 2.0 § 5.1: a parse error, an invalid request, an unknown method or invalid params. */
 static bool is_rpc_rejection(const struct json_value *response)
 {
-	const struct json_value *value = json_at(response, STR("/error/code"));
-	int64_t code;
+	int64_t code = json_member_integer(json_member(response, STR("error")), "code", 0);
 
-	return json_member(response, STR("jsonrpc")) && value && value->type == JSON_NUMBER &&
-	       json_number_to_i64(&value->number, &code) &&
+	return json_member(response, STR("jsonrpc")) &&
 	       (code == -32700 || (code >= -32602 && code <= -32600));
 }
 

@@ -186,27 +186,13 @@ static bool is_straight(struct str target, struct arena *mem)
 	return path.len == 0 || path_normalise(path, mem, &normal, &error) == 0;
 }
 
-static void add_encoded(struct buf *out, struct str value)
-{
-	char escape[3];
-
-	for (size_t i = 0; i < value.len; i++) {
-		if (text_is_unreserved(value.at[i])) {
-			(void)buf_append_byte(out, value.at[i]);
-			continue;
-		}
-		text_escape((unsigned char)value.at[i], escape);
-		(void)buf_append(out, escape, sizeof(escape));
-	}
-}
-
 /* A segment of the path, in which some bytes are escaped and others need not be. */
 static void add_segment(struct buf *out, struct str segment)
 {
 	while (segment.len) {
 		char c = text_take_decoded(&segment);
 
-		add_encoded(out, str_of(&c, 1));
+		text_append_encoded(out, str_of(&c, 1));
 	}
 }
 
@@ -216,7 +202,7 @@ static int add_number(struct filling *filling, const struct json_value *number)
 
 	if (json_canonical_str(number, filling->mem, &text) != 0)
 		return FAIL_MEMORY;
-	add_encoded(filling->out, text);
+	text_append_encoded(filling->out, text);
 	return 0;
 }
 
@@ -226,7 +212,7 @@ static int add_value(struct filling *filling, const struct json_value *value)
 	case JSON_STRING:
 		if (value->string.len == 0)
 			return TEMPLATE_ABSENT;
-		add_encoded(filling->out, value->string);
+		text_append_encoded(filling->out, value->string);
 		return 0;
 	case JSON_NUMBER:
 		return add_number(filling, value);
@@ -254,7 +240,7 @@ static int add_money(struct filling *filling, const struct action_field *field,
 	    !json_number_to_i64(&amount->number, &minor_units))
 		return TEMPLATE_ABSENT;
 	money_format(minor_units, money_digits(&field->currency_digits, currency->string), text);
-	add_encoded(filling->out, str_from(text));
+	text_append_encoded(filling->out, str_from(text));
 	return 0;
 }
 
@@ -336,7 +322,7 @@ static int add_name(struct filling *filling, struct str name)
 		return buf_append_byte(filling->out, '}');
 	}
 	if (str_equal(name, STR(TEMPLATE_TOKEN))) {
-		add_encoded(filling->out, filling->token);
+		text_append_encoded(filling->out, filling->token);
 		return filling->token.len ? 0 : TEMPLATE_ABSENT;
 	}
 	if (part != SIZE_MAX)
@@ -372,7 +358,7 @@ int template_set_key(struct str key, struct arena *mem, struct str *text)
 	while (template_next(&rest, &literal, &name)) {
 		(void)buf_append_str(&out, literal);
 		if (str_equal(name, STR(TEMPLATE_DOWNSTREAM_KEY)))
-			add_encoded(&out, key);
+			text_append_encoded(&out, key);
 		else if (name.len)
 			(void)buf_printf(&out, "{%.*s}", STR_ARG(name));
 	}

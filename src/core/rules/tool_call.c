@@ -17,18 +17,6 @@ struct conversion {
 	struct str pairs; /* of the query, not yet used */
 };
 
-void tool_call_encode(struct buf *out, struct str text)
-{
-	for (size_t i = 0; i < text.len; i++) {
-		char escape[3];
-
-		text_escape((unsigned char)text.at[i], escape);
-		buf_append_str(out, text_is_unreserved(text.at[i])
-					    ? str_of(text.at + i, 1)
-					    : str_of(escape, sizeof(escape)));
-	}
-}
-
 const struct json_value *tool_call_content(const struct json_value *result, struct arena *mem)
 {
 	const struct json_value *content = json_member(result, STR("structuredContent"));
@@ -44,9 +32,9 @@ struct str tool_call_path(struct str server, struct str tool, struct arena *mem)
 
 	buf_init(&out, TEXT_MAX);
 	buf_append_byte(&out, '/');
-	tool_call_encode(&out, server);
+	text_append_encoded(&out, server);
 	buf_append_byte(&out, '/');
-	tool_call_encode(&out, tool);
+	text_append_encoded(&out, tool);
 	return text_take(&out, mem);
 }
 
@@ -58,10 +46,10 @@ static void write_pair(struct conversion *c, struct str name, const struct json_
 		text = value->string;
 	else if (json_canonical_str(value, c->mem, &text) != 0)
 		c->out.is_spoiled = true;
-	tool_call_encode(&c->out, name);
+	text_append_encoded(&c->out, name);
 	buf_append_byte(&c->out, '=');
 	while (template_next(&text, &literal, &placeholder)) {
-		tool_call_encode(&c->out, literal);
+		text_append_encoded(&c->out, literal);
 		if (placeholder.len)
 			buf_printf(&c->out, "{%.*s}", STR_ARG(placeholder));
 	}
@@ -88,7 +76,7 @@ struct str tool_call_template(const struct rule_inquiry *inquiry, struct arena *
 
 	buf_init(&c.out, TEXT_MAX);
 	buf_append_byte(&c.out, '/');
-	tool_call_encode(&c.out, inquiry->call);
+	text_append_encoded(&c.out, inquiry->call);
 	buf_append_byte(&c.out, '?');
 	write_pairs(&c, STR(""), inquiry->with);
 	return text_take(&c.out, mem);

@@ -21,9 +21,6 @@ enum {
 /* The stored status of what a probe or lookup found, which is not a tool result. */
 enum { TOOL_CALL_FOUND = 203 };
 
-/* Appends `text`, percent-encoded down to the unreserved characters. */
-void tool_call_encode(struct buf *out, struct str text);
-
 /* A tool result's structured content, or else the JSON in its text; or NULL. */
 const struct json_value *tool_call_content(const struct json_value *result, struct arena *mem);
 

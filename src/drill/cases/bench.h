@@ -153,4 +153,8 @@ bool bench_unknown(struct bench *, const struct target_answer *last);
 /* No effect proves something only if an ordinary write succeeds and is counted. */
 bool bench_control(struct bench *);
 
+/* A copy of `pairs` with the names in their values filled in. False after bench_error(). */
+bool bench_fill_pairs(struct bench *bench, const struct scenario_pairs *pairs,
+		      const struct names *names, struct scenario_pairs *out_pairs);
+
 #endif

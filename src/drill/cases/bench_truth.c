@@ -110,21 +110,18 @@ bool bench_same(struct bench *bench, const struct target_answer *first,
 
 /* -- the resource -------------------------------------------------------------------- */
 
-static bool fill_equals(struct bench *bench, const struct names *names,
-			struct scenario_pairs *out_equals)
+bool bench_fill_pairs(struct bench *bench, const struct scenario_pairs *pairs,
+		      const struct names *names, struct scenario_pairs *out_pairs)
 {
-	const struct scenario_pairs *equals = &bench->scenario->resource.equals;
-	struct scenario_pair *items =
-		arena_alloc(&bench->mem, (equals->count + 1) * sizeof(*items));
+	struct scenario_pair *items = arena_alloc(&bench->mem, (pairs->count + 1) * sizeof(*items));
 
-	for (size_t i = 0; items && i < equals->count; i++) {
-		items[i].name = equals->items[i].name;
-		items[i].value =
-			names_fill(equals->items[i].value, names, NAMES_PLAIN, &bench->mem);
+	for (size_t i = 0; items && i < pairs->count; i++) {
+		items[i].name = pairs->items[i].name;
+		items[i].value = names_fill(pairs->items[i].value, names, NAMES_PLAIN, &bench->mem);
 		if (!items[i].value.at)
 			return bench_error(bench, "out of memory");
 	}
-	*out_equals = (struct scenario_pairs){items, equals->count};
+	*out_pairs = (struct scenario_pairs){items, pairs->count};
 	return items ? true : bench_error(bench, "out of memory");
 }
 
@@ -159,7 +156,7 @@ bool bench_resource(struct bench *bench, const struct strand *strand,
 	if (!bench->scenario->resource.get.len || answer->is_summary)
 		return true;
 	names.id = judge_id(answer, bench->scenario->id, &bench->mem);
-	if (!fill_equals(bench, &names, &equals))
+	if (!bench_fill_pairs(bench, &bench->scenario->resource.equals, &names, &equals))
 		return false;
 	for (;;) {
 		if (!ask_resource(bench, &names, &found))

@@ -1,8 +1,8 @@
 /*
  * The table of cases.
  *
- * To add one: its row here, its function in the file of its theme, its line in
- * docs/reference/drill.md. A case that a scenario cannot try says why; it never passes for that.
+ * To add one: its row here, and its function in the file of its theme.
+ * A case that a scenario cannot try says why; it never passes for that.
  */
 #include "drill/cases/case.h"
 

@@ -5,23 +5,6 @@
 
 #include "drill/cases/body.h"
 
-/* Texts of change, filled in. */
-static bool fill_change(struct bench *bench, const struct strand *strand,
-			struct scenario_pairs *out_changes)
-{
-	const struct scenario_pairs *change = &bench->scenario->change;
-	struct scenario_pair *items =
-		arena_alloc(&bench->mem, (change->count + 1) * sizeof(*items));
-
-	for (size_t i = 0; items && i < change->count; i++) {
-		items[i].name = change->items[i].name;
-		items[i].value = names_fill(change->items[i].value, &strand->names, NAMES_PLAIN,
-					    &bench->mem);
-	}
-	*out_changes = (struct scenario_pairs){items, change->count};
-	return items ? true : bench_error(bench, "out of memory");
-}
-
 /*
  * The other payload. Where the body names its marker and the scenario says no change, it is the
  * body of `other`, whose effects can then be counted as well.
@@ -36,7 +19,7 @@ static bool change_body(struct bench *bench, const struct strand *strand,
 		*out_body = other->body;
 		return true;
 	}
-	if (!fill_change(bench, strand, &changes))
+	if (!bench_fill_pairs(bench, &bench->scenario->change, &strand->names, &changes))
 		return false;
 	r = body_changed(strand->body, &changes, &bench->mem, out_body);
 	if (r == BODY_UNFIT) {

@@ -336,7 +336,7 @@ static void keep_clients_fields(struct tapped_write *write)
 	if (!exchange || !action || write->tapped.call->is_streamed ||
 	    !(action->marker.at.len || action->downstream_key.field.len))
 		return;
-	coding = headers_value(&exchange->request, STR("Content-Encoding"));
+	coding = http_request_value(&exchange->request, STR("Content-Encoding"));
 	coding = arena_printf(&write->mem, "Content-Encoding: %.*s\r\n", STR_ARG(coding));
 	(void)forward_decode(coding, exchange->body_text, TRACE_BODY_MAX, &write->mem, &body);
 	if (trace->lists_reads) {

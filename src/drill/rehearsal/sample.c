@@ -180,18 +180,9 @@ static void refuse(struct making *making, const struct action_field *field, cons
 	making->result = SAMPLE_IMPOSSIBLE;
 }
 
-static size_t characters(struct str text)
-{
-	size_t count = 0;
-
-	for (size_t i = 0; i < text.len; i++)
-		count += ((unsigned char)text.at[i] & 0xc0) != 0x80;
-	return count;
-}
-
 static bool is_fit(const struct action_field *field, struct str text)
 {
-	size_t len = characters(text);
+	size_t len = str_count_characters(text);
 	size_t work = 0;
 	bool does = true;
 

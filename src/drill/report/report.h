@@ -20,7 +20,7 @@ void report_tap(const struct drill_report *report, struct buf *out);
 /* JUnit's XML: a suite for each scenario; not applicable is skipped. */
 void report_junit(const struct drill_report *report, struct buf *out);
 
-/* One JSON object; see docs/reference/drill.md. */
+/* One JSON object; see docs/guide/drill.md. */
 void report_json(const struct drill_report *report, struct buf *out);
 
 /* A page of its own, with the time line of each case drawn; nothing in it is fetched. */

@@ -25,16 +25,14 @@ static void put_number(struct json_writer *json, const char *name, int64_t numbe
 
 static void put_events(const struct drill_case_result *result, struct json_writer *json)
 {
-	json_name(json, "events");
-	json_open_array(json);
+	json_put_array(json, "events");
 	for (const struct drill_event *event = result->events; event; event = event->next) {
 		json_open_object(json);
 		put_number(json, "at_us", event->at_us);
 		json_put_text(json, "actor", str_from(report_actor(drill_way(event->move).actor)));
 		json_put_text(json, "from", str_from(report_actor(drill_way(event->move).from)));
 		json_put_text(json, "to", str_from(report_actor(drill_way(event->move).to)));
-		json_name(json, "lost");
-		json_boolean(json, drill_way(event->move).is_lost);
+		json_put_boolean(json, "lost", drill_way(event->move).is_lost);
 		put_number(json, "lane", event->lane);
 		json_put_text(json, "text", event->text);
 		json_close_object(json);
@@ -54,8 +52,7 @@ static void put_case(const struct drill_case_result *result, struct json_writer 
 		json_put_text(json, "result", str_from(result->result));
 		json_put_text(json, "advice", result->advice);
 	}
-	json_name(json, "effects");
-	json_open_object(json);
+	json_put_object(json, "effects");
 	put_number(json, "before", result->effects_before);
 	put_number(json, "after", result->effects_after);
 	put_number(json, "wanted", result->effects_wanted);
@@ -71,17 +68,14 @@ void report_json(const struct drill_report *report, struct buf *out)
 	struct json_writer json;
 	struct buf text;
 
-	buf_init(&text, out->max);
-	json_writer_init(&json, &text);
-	json_open_object(&json);
+	json_begin_object(&json, &text, out->max);
 	json_put_text(&json, "program", report->program_version);
 	json_put_time(&json, "began", report->began_ms);
 	put_number(&json, "passed", (int64_t)counts.of[DRILL_PASS]);
 	put_number(&json, "failed", (int64_t)counts.of[DRILL_FAIL]);
 	put_number(&json, "not_applicable", (int64_t)counts.of[DRILL_NOT_APPLICABLE]);
 	put_number(&json, "not_judged", (int64_t)counts.of[DRILL_ERROR]);
-	json_name(&json, "scenarios");
-	json_open_array(&json);
+	json_put_array(&json, "scenarios");
 	for (size_t i = 0; i < report->scenario_count; i++) {
 		const struct drill_scenario_result *scenario = &report->scenarios[i];
 
@@ -89,8 +83,7 @@ void report_json(const struct drill_report *report, struct buf *out)
 		json_put_text(&json, "name", scenario->name);
 		json_put_text(&json, "file", scenario->file);
 		json_put_text(&json, "target", scenario->target);
-		json_name(&json, "cases");
-		json_open_array(&json);
+		json_put_array(&json, "cases");
 		for (size_t k = 0; k < scenario->case_count; k++)
 			put_case(&scenario->cases[k], &json);
 		json_close_array(&json);

@@ -38,40 +38,26 @@ static struct str braced(struct str text, size_t at)
 	return end == rest.len ? str_of(NULL, 0) : str_of(rest.at, end);
 }
 
-static void append(struct buf *out, struct str value, enum names_as as)
-{
-	char escape[3];
-
-	for (size_t i = 0; i < value.len; i++) {
-		if (as == NAMES_PLAIN || text_is_unreserved(value.at[i])) {
-			buf_append_byte(out, value.at[i]);
-			continue;
-		}
-		text_escape((unsigned char)value.at[i], escape);
-		buf_append(out, escape, sizeof(escape));
-	}
-}
-
 struct str names_fill(struct str text, const struct names *names, enum names_as as,
 		      struct arena *mem)
 {
-	struct str name, value, filled = {NULL, 0};
+	struct str name, value;
 	struct buf out;
 
 	buf_init(&out, FILLED_MAX);
 	for (size_t at = 0; at < text.len; at++) {
 		name = text.at[at] == '{' ? braced(text, at) : str_of(NULL, 0);
 		if (name.at && find(name, names, as, &value)) {
-			append(&out, value, as);
+			if (as == NAMES_PLAIN)
+				buf_append_str(&out, value);
+			else
+				text_append_encoded(&out, value);
 			at += name.len + 1;
 		} else {
 			buf_append_byte(&out, text.at[at]);
 		}
 	}
-	if (!out.is_spoiled)
-		filled = arena_str(mem, buf_str(&out));
-	buf_fini(&out);
-	return filled;
+	return text_take(&out, mem);
 }
 
 bool names_tell_apart(struct str text)

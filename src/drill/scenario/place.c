@@ -5,6 +5,7 @@
 #include "drill/scenario/place.h"
 
 #include "base/buf.h"
+#include "core/text.h"
 
 enum { HEADERS_MAX = 64 * 1024 };
 
@@ -32,7 +33,6 @@ static void append(struct buf *out, const struct scenario_pair *pair)
 struct str place_headers(const struct scenario_pairs *base, const struct scenario_pairs *over,
 			 struct arena *mem)
 {
-	struct str lines = {NULL, 0};
 	struct buf out;
 
 	buf_init(&out, HEADERS_MAX);
@@ -42,16 +42,12 @@ struct str place_headers(const struct scenario_pairs *base, const struct scenari
 	}
 	for (size_t i = 0; over && i < over->count; i++)
 		append(&out, &over->items[i]);
-	if (!out.is_spoiled)
-		lines = arena_str(mem, buf_str(&out));
-	buf_fini(&out);
-	return lines;
+	return text_take(&out, mem);
 }
 
 struct str place_question_headers(const struct scenario *scenario, struct str place,
 				  const struct scenario_pairs *own, struct arena *mem)
 {
-	struct str lines = {NULL, 0};
 	struct buf out;
 
 	if (own->count || !str_starts_with(place, STR("/")))
@@ -61,8 +57,5 @@ struct str place_question_headers(const struct scenario *scenario, struct str pl
 		if (!str_starts_with_nocase(scenario->write.headers.items[i].name, STR("content-")))
 			append(&out, &scenario->write.headers.items[i]);
 	}
-	if (!out.is_spoiled)
-		lines = arena_str(mem, buf_str(&out));
-	buf_fini(&out);
-	return lines;
+	return text_take(&out, mem);
 }

@@ -195,11 +195,7 @@ static int read_pairs(struct scenario_reading *reading, const struct scenario_ke
 
 static bool is_upper(struct str text)
 {
-	for (size_t i = 0; i < text.len; i++) {
-		if (text.at[i] < 'A' || text.at[i] > 'Z')
-			return false;
-	}
-	return text.len > 0 && text.len < 32;
+	return text.len > 0 && text.len < 32 && str_is_within(text, 'A', 'Z');
 }
 
 static bool is_url(struct scenario_reading *reading, struct str text)

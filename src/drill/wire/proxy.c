@@ -13,6 +13,7 @@
  */
 #include "drill/wire/proxy.h"
 
+#include "base/env.h"
 #include "base/list.h"
 #include "drill/wire/proxy_message.h"
 
@@ -141,16 +142,9 @@ void proxy_release(struct proxy *proxy)
 /* Wait, with the mutex, until `flag` or stopping, `timeout_ms` at most. */
 static bool wait_for(struct proxy *proxy, const bool *flag, int64_t timeout_ms)
 {
-	struct timespec until;
+	const struct timespec until = time_in_us(CLOCK_REALTIME, 1000 * timeout_ms);
 	int r = 0;
 
-	clock_gettime(CLOCK_REALTIME, &until);
-	until.tv_sec += timeout_ms / 1000;
-	until.tv_nsec += timeout_ms % 1000 * 1000000;
-	if (until.tv_nsec >= 1000000000) {
-		until.tv_sec++;
-		until.tv_nsec -= 1000000000;
-	}
 	while (!*flag && !proxy->is_stopping && r == 0)
 		r = pthread_cond_timedwait(&proxy->changed, &proxy->mutex, &until);
 	return *flag;

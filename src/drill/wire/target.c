@@ -71,25 +71,8 @@ static bool copy_request(struct target_call *call, const struct target_request *
 
 static void init_sync(pthread_mutex_t *mutex, pthread_cond_t *change)
 {
-	pthread_condattr_t attributes;
-
 	pthread_mutex_init(mutex, NULL);
-	pthread_condattr_init(&attributes);
-	pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
-	pthread_cond_init(change, &attributes);
-	pthread_condattr_destroy(&attributes);
-}
-
-static struct timespec in_ms(int64_t ms)
-{
-	struct timespec until;
-
-	clock_gettime(CLOCK_MONOTONIC, &until);
-	until.tv_sec += ms / 1000;
-	until.tv_nsec += ms % 1000 * 1000000;
-	until.tv_sec += until.tv_nsec / 1000000000;
-	until.tv_nsec %= 1000000000;
-	return until;
+	cond_init_monotonic(change);
 }
 
 static int start_thread(struct target_call *call)
@@ -128,7 +111,7 @@ int target_begin(const struct target_request *request, struct target_call **out_
 
 bool target_wait_sent(struct target_call *call, int64_t timeout_ms)
 {
-	struct timespec until = in_ms(timeout_ms);
+	struct timespec until = time_in_us(CLOCK_MONOTONIC, INT64_C(1000) * timeout_ms);
 	bool is_sent;
 
 	pthread_mutex_lock(&call->mutex);
@@ -210,7 +193,7 @@ void target_line_free(struct target_line *line)
 
 static void line_up(struct target_line *line)
 {
-	struct timespec until = in_ms(TARGET_LINE_MS);
+	struct timespec until = time_in_us(CLOCK_MONOTONIC, INT64_C(1000) * TARGET_LINE_MS);
 
 	pthread_mutex_lock(&line->mutex);
 	if (--line->missing <= 0)

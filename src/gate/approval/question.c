@@ -135,13 +135,10 @@ static int add_sent(const struct settings *settings, const struct action *action
 	struct buf out;
 
 	require(shown->len > 2);
-	buf_init(&out, SENT_MAX);
-	json_writer_init(&json, &out);
-	json_open_object(&json);
+	json_begin_object(&json, &out, SENT_MAX);
 	json_name(&json, "target");
 	write_text(&json, request->target);
-	json_name(&json, "headers");
-	json_open_object(&json);
+	json_put_object(&json, "headers");
 	for (size_t i = 0; i < action->header_count; i++)
 		write_header(&json, action->headers[i], request->lines);
 	write_tenant_headers(&json, settings, action, request->lines);

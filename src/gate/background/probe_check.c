@@ -286,8 +286,8 @@ static void begin(struct loop_post *post)
 	gate_ask(&check->background->station, &check->found);
 }
 
-static bool start(struct gate *gate, const struct operation_id *id, struct str headers,
-		  struct operator_search *search, probe_check_done *done, void *owner)
+bool probe_check_start(struct gate *gate, const struct operation_id *id, struct str headers,
+		       struct operator_search *search, probe_check_done *done, void *owner)
 {
 	struct probe_check *check;
 
@@ -311,16 +311,4 @@ static bool start(struct gate *gate, const struct operation_id *id, struct str h
 	arena_init(&check->mem, BACKGROUND_MEMORY);
 	loop_post(&gate->background->station.loop, &check->post);
 	return true;
-}
-
-bool probe_check_start(struct gate *gate, const struct operation_id *id, struct str headers,
-		       probe_check_done *done, void *owner)
-{
-	return start(gate, id, headers, NULL, done, owner);
-}
-
-bool probe_check_search(struct gate *gate, const struct operation_id *id,
-			struct operator_search *search, probe_check_done *done, void *owner)
-{
-	return start(gate, id, STR(""), search, done, owner);
 }

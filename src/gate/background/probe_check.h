@@ -27,15 +27,11 @@ typedef void probe_check_done(void *owner, const struct probe_report *report);
  * From the control thread, on which `done` is called later. False: the gateway is shutting down or
  * out of memory, and `done` is not called. `headers` are "Name: value\r\n" lines that stand in for
  * the client's, which are deleted when an operation completes. They are borrowed until `done`.
+ *
+ * A `search` runs in place of the probe. The report then has no verdict, its `why` may be NULL, and
+ * the strings of search->hits are valid only during the callback.
  */
 bool probe_check_start(struct gate *gate, const struct operation_id *id, struct str headers,
-		       probe_check_done *done, void *owner);
-
-/*
- * The same with `search` in place of the probe. The report has no verdict, and its `why` may be
- * NULL. The strings of search->hits are valid only during the callback.
- */
-bool probe_check_search(struct gate *gate, const struct operation_id *id,
-			struct operator_search *search, probe_check_done *done, void *owner);
+		       struct operator_search *search, probe_check_done *done, void *owner);
 
 #endif

@@ -15,7 +15,7 @@ enum { SHOWN_MAX = 12 }; /* digits of a digest; an inbox's name may be shorter *
 struct str account_of(struct exchange *exchange)
 {
 	const struct http_request *request = &exchange->request;
-	struct str credential = headers_value(request, STR("Authorization"));
+	struct str credential = http_request_value(request, STR("Authorization"));
 	struct hash hash;
 	char *text;
 
@@ -31,15 +31,8 @@ struct str account_of(struct exchange *exchange)
 
 bool account_is_a_name(struct str name)
 {
-	if (!name.len || name.len > ACCOUNT_NAME_MAX || !json_is_utf8(name))
-		return false;
-	for (size_t i = 0; i < name.len; i++) {
-		unsigned char byte = (unsigned char)name.at[i];
-
-		if (byte < 0x20 || byte == 0x7f)
-			return false;
-	}
-	return true;
+	return name.len && name.len <= ACCOUNT_NAME_MAX && json_is_utf8(name) &&
+	       !str_has_control(name);
 }
 
 bool account_is_a_callers(struct str account)

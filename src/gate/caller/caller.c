@@ -40,11 +40,11 @@ static struct str bearer_of(struct str value)
 struct str caller_key_shown(const struct http_request *request)
 {
 	size_t count = http_field_count(request->fields, request->field_count, STR(KEY_HEADER));
-	struct str key = headers_value(request, STR(KEY_HEADER));
+	struct str key = http_request_value(request, STR(KEY_HEADER));
 
 	if (count > 1)
 		return STR("");
-	return key.len ? key : bearer_of(headers_value(request, STR("Authorization")));
+	return key.len ? key : bearer_of(http_request_value(request, STR("Authorization")));
 }
 
 static enum problem refuse(struct problem_facts *facts, enum problem problem, const char *detail,
@@ -162,7 +162,7 @@ static enum problem by_run(struct worker *worker, struct exchange *exchange,
 			   struct caller *out_caller, struct problem_facts *out_refusal)
 {
 	if (interception_of(exchange)->key.len ||
-	    headers_value(&exchange->request, STR(KEY_HEADER)).len ||
+	    http_request_value(&exchange->request, STR(KEY_HEADER)).len ||
 	    key_is_meant(caller_key_shown(&exchange->request)))
 		return by_key(worker, exchange, out_caller, out_refusal);
 	*out_caller = (struct caller){.account = STR(ACCOUNT_LOCAL),

@@ -47,7 +47,7 @@ static bool read_name(const struct http_request *request, struct str name, struc
 		count += text_names_header(request->fields[i].name, name);
 	if (count != 1)
 		return false;
-	*out = headers_value(request, name);
+	*out = http_request_value(request, name);
 	return account_is_a_name(*out);
 }
 
@@ -55,11 +55,9 @@ static bool read_name(const struct http_request *request, struct str name, struc
 static struct str credential_of(struct str account, struct str agent, struct arena *mem)
 {
 	char digits[2 * HASH_SIZE];
-	struct hasher hasher;
+	struct hasher hasher = hasher_of(account);
 	struct hash hash;
 
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, account);
 	hasher_add_part(&hasher, agent);
 	hasher_end(&hasher, &hash);
 	hex_write(hash.bytes, HASH_SIZE, digits);

@@ -27,7 +27,7 @@ enum {
 
 static struct str token_of(const struct exchange *exchange)
 {
-	struct str value = headers_value(&exchange->request, STR("Authorization"));
+	struct str value = http_request_value(&exchange->request, STR("Authorization"));
 
 	if (adoption_is_remote(exchange->adoption))
 		return interception_of(exchange)->jwt;
@@ -76,11 +76,9 @@ static struct str credential_of(const struct settings_jwt *settings,
 				const struct jwt_claims *claims, struct arena *mem)
 {
 	char digits[2 * HASH_SIZE];
-	struct hasher hasher;
+	struct hasher hasher = hasher_of(settings->issuer);
 	struct hash hash;
 
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, settings->issuer);
 	hasher_add_part(&hasher, claims->account);
 	hasher_add_part(&hasher, claims->agent);
 	hasher_end(&hasher, &hash);

@@ -238,7 +238,8 @@ static bool has_named_carrier(const struct settings *settings, const struct http
 int carriers_identify(const struct settings *settings, struct exchange *exchange,
 		      struct caller *caller)
 {
-	struct found found = {.secret = headers_value(&exchange->request, STR("Authorization"))};
+	struct found found = {.secret =
+				      http_request_value(&exchange->request, STR("Authorization"))};
 	bool is_named = has_named_carrier(settings, &exchange->request);
 	struct caller_evidence *evidence = &caller->evidence;
 
@@ -278,7 +279,7 @@ bool carrier_is_renewable(enum digest_format format, const struct settings *sett
 /* A status request may lend its credential if that is unsigned and meant for the upstream. */
 static bool status_may_renew(const struct settings *settings, const struct exchange *exchange)
 {
-	struct str value = headers_value(&exchange->request, STR("Authorization"));
+	struct str value = http_request_value(&exchange->request, STR("Authorization"));
 
 	return (settings->upstream_count == 1 ||
 		(settings->accounts.from == SETTINGS_ACCOUNTS_JWT &&

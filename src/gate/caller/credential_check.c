@@ -38,10 +38,8 @@ bool credential_check_is_in_force(const struct settings *settings)
 static void make_key(struct credential_check *check, struct str path, struct str credential)
 {
 	const struct settings *settings = check->generation->settings;
-	struct hasher hasher;
+	struct hasher hasher = hasher_of(settings->upstreams[check->upstream].url.text);
 
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, settings->upstreams[check->upstream].url.text);
 	hasher_add_part(&hasher, path);
 	hasher_add_part(&hasher, credential);
 	hasher_end(&hasher, &check->key);
@@ -152,7 +150,7 @@ static void write_target(struct credential_check *check, const struct exchange *
 	bool expects_key = str_equal(request->parts.path, STR("/.counterfoil/operations"));
 
 	buf_append_str(&check->target, path);
-	if (headers_value(request, STR("Authorization")).len)
+	if (http_request_value(request, STR("Authorization")).len)
 		return;
 	while (query_pair_next(&rest, &pair)) {
 		if (expects_key && str_equal(pair.name, STR("token"))) {

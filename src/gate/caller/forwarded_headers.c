@@ -103,7 +103,7 @@ static bool asks_for_trailers(const struct http_request *request)
 
 	return http_field_lists(fields, count, STR("TE"), STR("trailers")) && request->minor > 0 &&
 	       (http_field_lists(fields, count, STR("Connection"), STR("TE")) ||
-		str_starts_with_nocase(headers_value(request, STR("Content-Type")),
+		str_starts_with_nocase(http_request_value(request, STR("Content-Type")),
 				       STR("application/grpc")));
 }
 

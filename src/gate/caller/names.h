@@ -7,8 +7,8 @@
 #include "base/hash.h"
 #include "config/settings.h"
 #include "core/name.h"
+#include "core/name_cache.h"
 #include "core/name_words.h"
-#include "gate/name_cache.h"
 
 /* Is `name` one of the configured names? */
 bool name_is_listed(struct str name, const struct text_list *names);

@@ -1,8 +1,8 @@
 /*
  * Finds a write's secrets (see payload_secrets.h).
  *
- * Every write comes here, and few have a secret. So names are classified through a cache, and a
- * field's pointer is spelled out only after a secret was found in it.
+ * Every write comes here, and few have a secret. So a field's pointer is spelled out only after a
+ * secret was found in it.
  */
 #include "gate/caller/payload_secrets.h"
 
@@ -10,9 +10,6 @@
 #include "core/query.h"
 #include "core/rules/mask.h"
 #include "core/text.h"
-#include "gate/name_cache.h"
-
-enum { HIDDEN_FIELD = 1, HIDDEN_PARAMETER = 2, LABELLED_VALUE = 4 };
 
 struct search {
 	const struct field_source *source;
@@ -55,22 +52,6 @@ int payload_secrets_find(const struct field_source *source, struct arena *mem,
 	return out->query.at && !it.has_failed ? 0 : FAIL_MEMORY;
 }
 
-static uint8_t classify(struct str name)
-{
-	return (mask_hides_field(NULL, name) ? HIDDEN_FIELD : 0) |
-	       (mask_hides_parameter(NULL, name) ? HIDDEN_PARAMETER : 0) |
-	       (mask_is_labelled_value(name) ? LABELLED_VALUE : 0);
-}
-
-static unsigned traits_of(const struct search *it, struct str name)
-{
-	static _Thread_local struct name_cache cache;
-
-	if (it->declaring && mask_hides_field(it->declaring, name))
-		return HIDDEN_FIELD | HIDDEN_PARAMETER;
-	return name_cache_get(&cache, name, classify);
-}
-
 static bool is_secret_pair(struct search *it, enum field_place place, struct query_pair pair)
 {
 	struct str pointer;
@@ -78,7 +59,7 @@ static bool is_secret_pair(struct search *it, enum field_place place, struct que
 	(void)query_decode(&pair.name, true, &it->scratch);
 	(void)query_decode(&pair.value, true, &it->scratch);
 	it->has_failed |= it->scratch.has_hit_ceiling;
-	if (!(pair.value.len && traits_of(it, pair.name) & HIDDEN_PARAMETER) &&
+	if (!(pair.value.len && mask_hides_parameter(it->declaring, pair.name)) &&
 	    !mask_finds_secret(it->declaring, pair.value.len ? pair.value : pair.name))
 		return false;
 	pointer = payload_pointer(pair.name, &it->scratch);
@@ -142,25 +123,21 @@ static bool has_secret_member(struct search *it, const struct json_value *object
 
 	for (size_t i = 0; i < object->object.count; i++) {
 		const struct json_member *member = &object->object.members[i];
-		unsigned traits = traits_of(it, member->name);
+		bool is_labelled = mask_is_labelled_value(member->name);
 
-		if (traits & LABELLED_VALUE && has_label < 0)
+		if (is_labelled && has_label < 0)
 			has_label = mask_has_secret_label(it->declaring, object);
 		if (has_secret(it, member->value, &(struct position){at, member->name},
-			       is_hidden || traits & HIDDEN_FIELD ||
-				       (traits & LABELLED_VALUE && has_label)))
+			       is_hidden || mask_hides_field(it->declaring, member->name) ||
+				       (is_labelled && has_label)))
 			return true;
 	}
 	return false;
 }
 
-/* Pairs are common, so their first items go through the cache. */
 static bool names_secret(const struct search *it, const struct json_value *item, bool is_pair)
 {
-	if (item->type != JSON_STRING)
-		return false;
-	return is_pair ? traits_of(it, item->string) & HIDDEN_FIELD
-		       : mask_hides_item(it->declaring, item->string, false);
+	return item->type == JSON_STRING && mask_hides_item(it->declaring, item->string, is_pair);
 }
 
 static bool has_secret_item(struct search *it, const struct json_value *array,

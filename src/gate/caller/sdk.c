@@ -184,15 +184,15 @@ static enum sdk detect_by_header(const struct http_request *request)
 static bool is_gitbeaker(const struct http_request *request)
 {
 	return str_starts_with(request->parts.path, STR("/api/v4/")) &&
-	       headers_value(request, STR("Sec-Fetch-Mode")).len &&
-	       (headers_value(request, STR("Private-Token")).len ||
-		headers_value(request, STR("Job-Token")).len);
+	       http_request_value(request, STR("Sec-Fetch-Mode")).len &&
+	       (http_request_value(request, STR("Private-Token")).len ||
+		http_request_value(request, STR("Job-Token")).len);
 }
 
 /* Every SOAP client expects faults. The gateway's own clients read its protocol instead. */
 static enum sdk detect_soap(const struct http_request *request, struct str agent)
 {
-	struct str type = headers_value(request, STR("Content-Type"));
+	struct str type = http_request_value(request, STR("Content-Type"));
 	enum sdk sdk = SDK_NONE;
 
 	if (text_contains_nocase(type, STR("application/soap+xml")))
@@ -209,7 +209,7 @@ static enum sdk detect_soap(const struct http_request *request, struct str agent
 enum sdk sdk_detect(const struct http_request *request)
 {
 	static _Thread_local struct name_cache by_product, by_words;
-	struct str agent = headers_value(request, STR("User-Agent"));
+	struct str agent = http_request_value(request, STR("User-Agent"));
 	enum sdk sdk = name_cache_get(&by_product, agent, detect_by_user_agent);
 	enum sdk soap = sdk == SDK_AWS ? SDK_NONE : detect_soap(request, agent);
 

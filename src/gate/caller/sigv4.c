@@ -13,7 +13,7 @@
 /* The value after `prefix` in "AWS4-HMAC-SHA256 Credential=..., SignedHeaders=..., ...". */
 static struct str parameter(const struct http_request *request, struct str prefix)
 {
-	struct str rest = headers_value(request, STR("Authorization")), part;
+	struct str rest = http_request_value(request, STR("Authorization")), part;
 
 	if (!str_starts_with(rest, STR("AWS4-")))
 		return STR("");
@@ -44,7 +44,7 @@ bool sigv4_calls_aws_api(const struct http_request *request)
 	struct str service = sigv4_service(request);
 
 	return service.len &&
-	       (headers_value(request, STR("X-Amz-Target")).len ||
+	       (http_request_value(request, STR("X-Amz-Target")).len ||
 		!name_is_among(service,
 			       "execute-api lambda vpc-lattice-svcs sagemaker bedrock-agentcore "
 			       "appsync es aoss osis s3 iotdata iotdevicegateway"));
@@ -79,7 +79,7 @@ static bool changes_signed_header(const struct http_request *request, struct str
 		    str_equal_nocase(name, STR("Host")))
 			continue;
 		if (is_signed(signed_names, name) &&
-		    !str_equal(headers_value(request, name), http_line_value(forwarded, name)))
+		    !str_equal(http_request_value(request, name), http_line_value(forwarded, name)))
 			return true;
 	}
 	return false;

@@ -233,17 +233,17 @@ static void tell_wait(struct request *request)
 {
 	struct problem_facts *problem = &request->result.problem;
 	struct store_operation write = request->command.operation;
-	int64_t left_s;
+	int64_t left_ms;
 
-	if (asked_wait(request).until_ms)
-		problem->after_s = request->forward.retry_after_s;
-	if (!request->recovers_itself ||
-	    (request->input.token.len && step_stream_has_own_client(request)))
-		return;
 	write.updated_ms = write.sent_ms = env_wall_ms(request->loop->env);
 	write.due_ms = request->command.move.schedule.next_ms;
-	left_s = (promise_next_action(request, write).recovery_ms + 999) / 1000;
-	problem->after_s = (int)MAX(problem_retry_after(problem), left_s);
+	left_ms = promise_next_action(request, write).recovery_ms;
+	request->recovers_itself = policy_is_declared_write(&request->policy) && left_ms >= 0;
+	if (asked_wait(request).until_ms)
+		problem->after_s = request->forward.retry_after_s;
+	if (request->recovers_itself &&
+	    !(request->input.token.len && step_stream_has_own_client(request)))
+		problem->after_s = (int)MAX(problem_retry_after(problem), (left_ms + 999) / 1000);
 }
 
 static enum step tell(struct request *request)
@@ -266,8 +266,6 @@ static enum step tell(struct request *request)
 		return not_sent(request);
 	default:
 		request->result.outcome = OUTCOME_UNKNOWN;
-		request->recovers_itself = policy_is_declared_write(&request->policy) &&
-					   policy_first_look_ms(&request->policy);
 		request_problem(request, PROBLEM_OUTCOME_UNKNOWN_NOW,
 				why_unusable(&request->forward));
 		tell_wait(request);

@@ -69,6 +69,8 @@ static void note_verdict(struct request *request, struct store_attempt *attempt)
 	}
 	if (problem == PROBLEM_RESPONSE_NOT_RETAINED)
 		attempt->note_code = NOTE_CODE_NO_RESPONSE;
+	if (problem == PROBLEM_POSSIBLE_REPEAT)
+		attempt->note_code = NOTE_CODE_HELD;
 	if (request->result.has_operation ||
 	    (decided->verdict != RETRY_OTHER_CALLER && decided->verdict != RETRY_BLOCKED))
 		return;

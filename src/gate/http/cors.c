@@ -54,12 +54,12 @@ void cors_cache_free(struct cors_cache *cache)
 
 static struct str origin_of(const struct http_request *request)
 {
-	return headers_value(request, STR("Origin"));
+	return http_request_value(request, STR("Origin"));
 }
 
 static struct str requested_method(const struct http_request *request)
 {
-	return headers_value(request, STR("Access-Control-Request-Method"));
+	return http_request_value(request, STR("Access-Control-Request-Method"));
 }
 
 static bool is_preflight(const struct http_request *request)
@@ -74,8 +74,8 @@ bool cors_needs_no_credential(const struct policy *policy, const struct exchange
 	       !adoption_is_remote(exchange->adoption) &&
 	       !policy_upstream(policy)->credential.secret.len &&
 	       is_preflight(&exchange->request) && !exchange_has_body(exchange) &&
-	       !headers_value(&exchange->request, STR("Upgrade")).len &&
-	       !headers_value(&exchange->request, STR("Authorization")).len;
+	       !http_request_value(&exchange->request, STR("Upgrade")).len &&
+	       !http_request_value(&exchange->request, STR("Authorization")).len;
 }
 
 static struct entry entry_for(const struct cors_cache *cache, const struct http_request *request)
@@ -147,14 +147,14 @@ static enum permission recall(struct gate *gate, const struct http_request *requ
  */
 static bool has_passed_preflight(const struct http_request *request)
 {
-	struct str site = headers_value(request, STR("Sec-Fetch-Site"));
+	struct str site = http_request_value(request, STR("Sec-Fetch-Site"));
 
-	if (!str_equal(headers_value(request, STR("Sec-Fetch-Mode")), STR("cors")) ||
+	if (!str_equal(http_request_value(request, STR("Sec-Fetch-Mode")), STR("cors")) ||
 	    (!str_equal(site, STR("cross-site")) && !str_equal(site, STR("same-site"))))
 		return false;
-	return headers_value(request, STR("Idempotency-Key")).len ||
+	return http_request_value(request, STR("Idempotency-Key")).len ||
 	       !name_is_among(request->method, "GET HEAD POST OPTIONS") ||
-	       str_starts_with_nocase(headers_value(request, STR("Content-Type")),
+	       str_starts_with_nocase(http_request_value(request, STR("Content-Type")),
 				      STR("application/json"));
 }
 
@@ -216,7 +216,7 @@ static bool is_own_header(const struct settings *settings, struct str name)
 static void write_requested(const struct settings *settings, const struct http_request *request,
 			    bool wants_own, struct str line_name, struct buf *out)
 {
-	struct str rest = headers_value(request, STR("Access-Control-Request-Headers")), name;
+	struct str rest = http_request_value(request, STR("Access-Control-Request-Headers")), name;
 	size_t count = 0;
 
 	while (str_split(&rest, ',', &name)) {

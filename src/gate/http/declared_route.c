@@ -89,9 +89,13 @@ static bool wants_body(const struct policy *policy, const struct exchange *excha
 		return false;
 	if (policy->action)
 		return policy->action->is_key_optional && policy_token_in_body(policy);
-	return access == ACCESS_NEEDS_BODY ||
-	       (http->framing == HTTP_LENGTH && str_equal(http->method, STR("POST")) &&
-		text_contains_nocase(headers_value(http, STR("Content-Type")), STR("json")));
+	if (access == ACCESS_NEEDS_BODY)
+		return true;
+	if (access == ACCESS_BY_METHOD && is_protected(policy, exchange) &&
+	    !operations_is_graphql(reads_upstream(policy->settings, exchange->upstream), http))
+		return false; /* no body could change its route */
+	return http->framing == HTTP_LENGTH && str_equal(http->method, STR("POST")) &&
+	       text_contains_nocase(http_request_value(http, STR("Content-Type")), STR("json"));
 }
 
 static bool is_read(const struct settings *settings, struct exchange *exchange)
@@ -137,7 +141,7 @@ static bool is_protected(const struct policy *policy, const struct exchange *exc
 		return !action->is_natural;
 	if (policy_token_in_body(policy))
 		return may_have_key_in_body(policy, exchange);
-	return action->token_header.len && headers_value(http, action->token_header).len;
+	return action->token_header.len && http_request_value(http, action->token_header).len;
 }
 
 /* A profile's action without a key is undeclared, but its route has still chosen the upstream. */

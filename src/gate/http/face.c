@@ -40,8 +40,8 @@ static void read_head(struct request *request, const struct exchange *exchange)
 	input->connection = (uintptr_t)exchange->connection;
 	input->request_id = headers_request_id(exchange, request->worker->gate->env, request->mem);
 	input->trace = trace_id_of(http);
-	input->task = headers_value(http, STR("Counterfoil-Task"));
-	input->task_step = headers_value(http, STR("Counterfoil-Step"));
+	input->task = http_request_value(http, STR("Counterfoil-Task"));
+	input->task_step = http_request_value(http, STR("Counterfoil-Step"));
 	input->has_retry_of = retry_of != NULL;
 	input->retry_of = retry_of ? retry_of->value : STR("");
 	input->is_transparent = is_transparent(&request->policy, exchange);
@@ -78,7 +78,7 @@ static struct str key_header(const struct policy *policy, const struct http_requ
 	struct str own = policy->action ? policy->action->token_header : STR("");
 
 	if (own.len && !http_field_find(http->fields, http->field_count, header) &&
-	    headers_value(http, own).len)
+	    http_request_value(http, own).len)
 		return own;
 	return header;
 }
@@ -120,7 +120,7 @@ static enum problem read_token(struct request *request, const struct http_reques
 		input->token_detail = request->detail;
 		return count ? PROBLEM_KEY_MALFORMED : PROBLEM_KEY_MISSING;
 	}
-	return read_key_value(request, header, headers_value(http, header));
+	return read_key_value(request, header, http_request_value(http, header));
 }
 
 static void identify(struct request *request, struct exchange *exchange)

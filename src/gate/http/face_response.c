@@ -197,8 +197,7 @@ static void write_error(struct json_writer *json, int status, struct str body)
 
 	snprintf(message, sizeof(message), "The upstream returned %d: %.*s", status,
 		 STR_ARG(quoted));
-	json_name(json, "error");
-	json_open_object(json);
+	json_put_object(json, "error");
 	json_pair(json, "type", STR("api_error"));
 	json_pair(json, "code", STR("upstream-error"));
 	json_pair(json, "message", str_from(message));

@@ -44,7 +44,7 @@ static const struct problem_format soap_12 = {
 static const struct problem_format *aws_format(const struct http_request *request)
 {
 	struct str service = sigv4_service(request);
-	struct str type = headers_value(request, STR("Content-Type"));
+	struct str type = http_request_value(request, STR("Content-Type"));
 
 	if (str_equal(service, STR("s3")) || str_equal(service, STR("s3express")) ||
 	    str_starts_with(service, STR("s3-")))
@@ -132,7 +132,7 @@ const struct problem_format *problem_format_for(const struct http_request *reque
 
 	if (sdk == SDK_AWS)
 		return aws_format(request);
-	if (!headers_value(request, STR("Accept")).len)
+	if (!http_request_value(request, STR("Accept")).len)
 		return &problem_format_native;
 	for (size_t i = 0; i < sizeof(offers) / sizeof(offers[0]); i++) {
 		int rank = rank_of(request, without_parameters(str_from(offers[i]->media_type)));

@@ -29,7 +29,7 @@ void problem_detect_protocol(const struct settings *settings, struct exchange *e
 	if (!str_equal(exchange->request.method, STR("POST")) &&
 	    !query_find(exchange->request.parts.query, STR("query"), &unused))
 		return;
-	if (!headers_value(&exchange->request, STR("Content-Encoding")).len &&
+	if (!http_request_value(&exchange->request, STR("Content-Encoding")).len &&
 	    !operations_are_mentioned(body))
 		body = STR("");
 	arena_init(&mem, MIN(settings->limits.request_memory, DETECTION_MEMORY));

@@ -154,7 +154,7 @@ void problem_answer(struct exchange *exchange, const struct problem_facts *facts
 	}
 	if (facts->needs_plain_json ||
 	    (facts->prefers_json && format == &problem_format_native &&
-	     !text_contains_nocase(headers_value(&exchange->request, STR("Accept")),
+	     !text_contains_nocase(http_request_value(&exchange->request, STR("Accept")),
 				   STR("problem+json"))))
 		format = &protocol_error;
 	write_headers(&headers, &shown, format);

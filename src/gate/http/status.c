@@ -164,9 +164,9 @@ static void tell_protection(struct status_query *inquiry, struct json_writer *js
 	if (!query_value(query, STR("method"), mem, &method) ||
 	    !query_value(query, STR("path"), mem, &path))
 		return;
-	json_name(json, "protected");
-	json_boolean(json, policy_would_protect(inquiry->generation->settings, method, path,
-						exchange_of(inquiry)->adoption, mem));
+	json_put_boolean(json, "protected",
+			 policy_would_protect(inquiry->generation->settings, method, path,
+					      exchange_of(inquiry)->adoption, mem));
 }
 
 static void answer_list(struct status_query *inquiry)
@@ -174,9 +174,7 @@ static void answer_list(struct status_query *inquiry)
 	struct json_writer json;
 	struct buf body;
 
-	buf_init(&body, STATUS_BODY_MAX);
-	json_writer_init(&json, &body);
-	json_open_object(&json);
+	json_begin_object(&json, &body, STATUS_BODY_MAX);
 	operation_list_json(&json, &inquiry->command, inquiry->generation->settings,
 			    env_wall_ms(inquiry->worker->gate->env));
 	tell_protection(inquiry, &json);
@@ -220,10 +218,8 @@ static void write_place_of_token(struct json_writer *json, const struct settings
 				    ? str_from(webhook_scheme(action->inbox.scheme)->headers.id)
 				    : settings->tokens.header;
 
-	json_name(json, "token");
-	json_open_object(json);
-	json_name(json, pointer.len ? "pointer" : "header");
-	json_string(json, pointer.len ? pointer : header);
+	json_put_object(json, "token");
+	json_pair(json, pointer.len ? "pointer" : "header", pointer.len ? pointer : header);
 	json_close_object(json);
 }
 
@@ -232,18 +228,12 @@ static void write_action(struct json_writer *json, const struct settings *settin
 			 const struct action *action)
 {
 	json_open_object(json);
-	json_name(json, "name");
-	json_string(json, action->name);
-	json_name(json, "summary");
-	json_string(json, action->summary);
-	json_name(json, "method");
-	json_string(json, action->method);
-	json_name(json, "path");
-	json_string(json, action->route.pattern);
-	json_name(json, "upstream");
-	json_string(json, settings->upstreams[action->upstream].name);
-	json_name(json, "natural");
-	json_boolean(json, action->is_natural);
+	json_pair(json, "name", action->name);
+	json_pair(json, "summary", action->summary);
+	json_pair(json, "method", action->method);
+	json_pair(json, "path", action->route.pattern);
+	json_pair(json, "upstream", settings->upstreams[action->upstream].name);
+	json_put_boolean(json, "natural", action->is_natural);
 	write_place_of_token(json, settings, action);
 	action_rules_json(json, settings, action);
 	json_name(json, "command");
@@ -258,11 +248,8 @@ static void actions(struct status_query *inquiry)
 	struct json_writer json;
 	struct buf body;
 
-	buf_init(&body, STATUS_ACTIONS_MAX);
-	json_writer_init(&json, &body);
-	json_open_object(&json);
-	json_name(&json, "actions");
-	json_open_array(&json);
+	json_begin_object(&json, &body, STATUS_ACTIONS_MAX);
+	json_put_array(&json, "actions");
 	for (size_t i = 0; i < settings->action_count; i++)
 		if (!settings->actions[i].tool.len &&
 		    account_list_allows(

@@ -430,7 +430,9 @@ static enum advice advice_of(const struct next_facts *facts, enum next_step step
 		return ADVICE_WAIT;
 	if (is_sent_after_hold(facts) || is_sent_by_retry(facts))
 		return ADVICE_SAME_KEY; /* even while the gateway probes */
-	return step == NEXT_OPERATOR || step == NEXT_NOTHING ? ADVICE_HUMAN : ADVICE_QUERY;
+	if (step == NEXT_NOTHING)
+		return ADVICE_STOP; /* a later write has taken its place, so no operator is asked */
+	return step == NEXT_OPERATOR ? ADVICE_HUMAN : ADVICE_QUERY;
 }
 
 static void advise_client(const struct next_facts *facts, struct next_action *next)
@@ -536,7 +538,7 @@ static void advise_operator(const struct next_facts *facts, struct next_action *
 		(write->is_dispatched || is_finishing || next->send != SEND_NEVER);
 	next->exemption = is_unknown ? exemption_of(facts) : EXEMPT_NONE;
 	next->may_be_repeated =
-		is_unknown &&
+		is_unknown && !record_is_counted_beneath(write) &&
 		(write->is_followed || next->exemption == EXEMPT_LATER_SUCCESS ||
 		 next->exemption == EXEMPT_REPEATED || next->exemption == EXEMPT_REPEAT_WINDOW);
 	if (next->exemption)

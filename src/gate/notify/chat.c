@@ -299,12 +299,10 @@ static void write_section(struct json_writer *json, bool is_markup, struct str t
 {
 	json_open_object(json);
 	json_pair(json, "type", STR("section"));
-	json_name(json, "text");
-	json_open_object(json);
+	json_put_object(json, "text");
 	json_pair(json, "type", str_from(is_markup ? "mrkdwn" : "plain_text"));
 	json_pair(json, "text", text);
-	json_name(json, is_markup ? "verbatim" : "emoji");
-	json_boolean(json, is_markup);
+	json_put_boolean(json, is_markup ? "verbatim" : "emoji", is_markup);
 	json_close_object(json);
 	json_close_object(json);
 }
@@ -323,12 +321,9 @@ static void write_slack(struct chat *chat, struct str link)
 	json_pair(&json, "text",
 		  arena_printf(message->mem, "%s\n%.*s\n%.*s", chat->title, STR_ARG(details),
 			       STR_ARG(link)));
-	for (size_t i = 0; i < sizeof(switches) / sizeof(switches[0]); i++) {
-		json_name(&json, switches[i]);
-		json_boolean(&json, false);
-	}
-	json_name(&json, "blocks");
-	json_open_array(&json);
+	for (size_t i = 0; i < sizeof(switches) / sizeof(switches[0]); i++)
+		json_put_boolean(&json, switches[i], false);
+	json_put_array(&json, "blocks");
 	write_section(&json, true, arena_printf(message->mem, "*%s*", chat->title));
 	write_section(&json, false, details);
 	write_section(&json, true,

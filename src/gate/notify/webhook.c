@@ -106,8 +106,7 @@ static void write_approval(struct json_writer *json, const struct notify_message
 		else
 			json_null(json);
 	}
-	json_name(json, "needed");
-	json_integer(json, approval->needed);
+	json_put_integer(json, "needed", approval->needed);
 	json_put_time(json, "expires_at", approval->expires_ms);
 }
 
@@ -122,8 +121,7 @@ static void write_unknown(struct json_writer *json, const struct notify_message 
 	json_pair(json, "method", operation->method);
 	json_pair(json, "path", buf_str(&path));
 	json_pair(json, "upstream", upstream_plain_name(operation->upstream));
-	json_name(json, "reconciling");
-	json_boolean(json, message->notice->event == NOTICE_RECONCILING);
+	json_put_boolean(json, "reconciling", message->notice->event == NOTICE_RECONCILING);
 	if (message->notice->event == NOTICE_UNFINISHED)
 		json_pair(json, "state", str_from(operation_state_name(operation->state)));
 	json->out->is_spoiled |= path.is_spoiled;
@@ -138,8 +136,7 @@ static void write_body(struct notify_message *message, const char *id)
 	json_open_object(&json);
 	json_pair(&json, "type", str_from(notify_event_name(message->notice->event)));
 	json_put_time(&json, "timestamp", message->notice->at_ms);
-	json_name(&json, "data");
-	json_open_object(&json);
+	json_put_object(&json, "data");
 	if (message->found) {
 		json_pair(&json, "operation", str_from(id));
 		json_pair(&json, "account", message->found->operation.account);

@@ -55,8 +55,7 @@ static void write_headers(struct preview *preview, struct str lines)
 {
 	struct http_field field;
 
-	json_name(&preview->json, "headers");
-	json_open_array(&preview->json);
+	json_put_array(&preview->json, "headers");
 	for (size_t i = 0; i < PREVIEW_HEADERS && http_next_line(&lines, &field); i++)
 		write_header(preview, &field);
 	preview->is_cut |= http_next_line(&lines, &field);
@@ -80,11 +79,9 @@ static void end_with_body(struct preview *preview, struct str lines, struct body
 	body->content_encoding = http_line_value(lines, STR("Content-Encoding"));
 	body_preview(body);
 	json_put_text(json, "body", buf_str(&body->text));
-	json_name(json, "body_length");
-	json_integer(json, (int64_t)length);
+	json_put_integer(json, "body_length", (int64_t)length);
 	json_put_text(json, "body_omitted", str_from(body->omitted));
-	json_name(json, "truncated");
-	json_boolean(json, preview->is_cut || body->is_cut);
+	json_put_boolean(json, "truncated", preview->is_cut || body->is_cut);
 	json_close_object(json);
 	json->out->is_spoiled |= body->text.is_spoiled;
 	buf_fini(&body->text);
@@ -118,8 +115,7 @@ void preview_response(const struct settings *settings, const struct action *acti
 	else
 		body.omitted = "it was not stored";
 	begin(&preview, out);
-	json_name(&preview.json, "status");
-	json_integer(&preview.json, response->status);
+	json_put_integer(&preview.json, "status", response->status);
 	write_headers(&preview, response->headers);
 	end_with_body(&preview, response->headers, &body, response->length);
 }

@@ -104,8 +104,9 @@ static void report_after_unknown(const struct request *request, struct report_it
 	const struct request_result *result = &request->result;
 	char id[OPERATION_ID_TEXT + 1];
 
-	if (!request_owns_write(request) || result->outcome == OUTCOME_NOT_SENT ||
-	    result->state == STATE_FAILED || result->state == STATE_CANCELLED ||
+	if (!request_owns_write(request) || request->decided.is_counted_beneath ||
+	    result->outcome == OUTCOME_NOT_SENT || result->state == STATE_FAILED ||
+	    result->state == STATE_CANCELLED ||
 	    operation_id_equal(&request->decided.follows, &(struct operation_id){0}))
 		return;
 	operation_id_write(&request->decided.follows, id);

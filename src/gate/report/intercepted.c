@@ -216,6 +216,7 @@ static bool is_stopped_retry(const struct request *request)
 	enum problem problem = request->result.problem.problem;
 
 	return problem == PROBLEM_CREDENTIAL_CHANGED ||
+	       (problem == PROBLEM_POSSIBLE_REPEAT && request->result.state == STATE_UNKNOWN) ||
 	       (!request_owns_write(request) &&
 		(problem == PROBLEM_OUTCOME_UNKNOWN || problem == PROBLEM_OPERATION_RUNNING));
 }

@@ -308,8 +308,11 @@ void open_write_review(const struct settings *settings, const struct store_comma
 		item.detail = DETAIL_WILL_NOT_SEND;
 	if (operation_is_open(write->state) && report_is_open(item.kind)) {
 		const struct next_action next = next_action_of(settings, write, now_ms);
+		const struct action *action = operation_action(settings, write);
 
 		describe_sending(settings, write, &next, &item);
+		item.lacks_probe = next.step == NEXT_OPERATOR &&
+				   (action ? !action->probe.get.len : !write->action.len);
 	}
 	if (item.kind)
 		run_report_add(report, &item);

@@ -70,8 +70,7 @@ void remote_report_json(struct json_writer *json, const struct run_report *repor
 
 	buf_init(&next, ADVICE_MAX);
 	json_open_object(json);
-	json_name(json, "items");
-	json_open_array(json);
+	json_put_array(json, "items");
 	for (size_t i = 0; i < count && i < max; i++) {
 		buf_clear(&next);
 		advise(&lines[i], &next);
@@ -80,17 +79,14 @@ void remote_report_json(struct json_writer *json, const struct run_report *repor
 		buf_clear(&next);
 		report_write_rows(shown, &lines[i], &next);
 		json_put_text(json, "rows", buf_str(&next));
-		if (run_report_is_redundant(report, shown, &lines[i])) {
-			json_name(json, "redundant");
-			json_boolean(json, true);
-		}
+		if (run_report_is_redundant(report, shown, &lines[i]))
+			json_put_boolean(json, "redundant", true);
 		json_close_object(json);
 	}
 	for (size_t i = max; i < count; i++)
 		omitted += lines[i].count;
 	json_close_array(json);
-	json_name(json, "omitted");
-	json_integer(json, (int64_t)omitted);
+	json_put_integer(json, "omitted", (int64_t)omitted);
 	json_close_object(json);
 	buf_fini(&next);
 }

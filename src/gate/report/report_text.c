@@ -222,14 +222,6 @@ static size_t marker_at(struct str text)
 	return str_starts_with(text, STR(MASK_CUT)) ? strlen(MASK_CUT) : 0;
 }
 
-static bool is_plain(char c, const char *punctuation)
-{
-	char lower = ascii_lower(c);
-
-	return (lower >= 'a' && lower <= 'z') || (c >= '0' && c <= '9') ||
-	       (c && strchr(punctuation, c));
-}
-
 void report_place_set_path(struct report_place *place, struct str masked)
 {
 	const size_t limit = sizeof(place->path) - sizeof(PATH_MASK) - sizeof(MASK_CUT) - 3;
@@ -237,7 +229,8 @@ void report_place_set_path(struct report_place *place, struct str masked)
 
 	memset(place->path, 0, sizeof(place->path));
 	while (masked.len && len < limit) {
-		size_t taken = is_plain(masked.at[0], "/-._~:@!$&()+,;=%") ? 1 : marker_at(masked);
+		size_t taken =
+			ascii_is_word(masked.at[0], "/-._~:@!$&()+,;=%") ? 1 : marker_at(masked);
 
 		if (taken)
 			memcpy(place->path + len, masked.at, taken);
@@ -257,7 +250,7 @@ void report_write_pattern(const struct report_place *place, struct buf *out)
 	bool is_usual = true;
 
 	for (const char *at = place->method; *at; at++)
-		is_usual &= is_plain(*at, "-_");
+		is_usual &= ascii_is_word(*at, "-_");
 	if (strcmp(place->method, TOOL_CALL_METHOD) == 0)
 		buf_printf(out, "'" PATTERN_TOOL);
 	else if (operation.len)
@@ -373,16 +366,13 @@ void report_write_members(struct json_writer *json, const struct report_item *li
 	if (!operation_id_equal(&line->id, &(struct operation_id){0}))
 		operation_id_write(&line->id, id);
 	json_pair(json, "kind", str_from(report_kind_name(line->kind)));
-	json_name(json, "count");
-	json_integer(json, (int64_t)line->count);
+	json_put_integer(json, "count", (int64_t)line->count);
 	json_put_text(json, "method", str_from(line->place.method));
 	json_pair(json, "host", str_from(line->place.host));
 	json_put_text(json, "path", str_from(line->place.path));
 	json_put_text(json, "operation", str_from(id));
-	if (line->kind == REPORT_REPLAYED) {
-		json_name(json, "age_ms");
-		json_integer(json, line->age_ms);
-	}
+	if (line->kind == REPORT_REPLAYED)
+		json_put_integer(json, "age_ms", line->age_ms);
 	if (line->kind == REPORT_REJECTED || line->kind == REPORT_REFUSED)
 		json_pair(json, "reason", str_from(line->problem));
 	else if (line->program[0])
@@ -433,7 +423,6 @@ void run_report_json(const struct run_report *report, struct str run, bool has_e
 	json_open_object(&json);
 	json_name(&json, "items");
 	write_lines(&json, shown.lines, shown.count, run);
-	json_name(&json, "omitted");
-	json_integer(&json, (int64_t)shown.omitted);
+	json_put_integer(&json, "omitted", (int64_t)shown.omitted);
 	json_close_object(&json);
 }

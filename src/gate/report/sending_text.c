@@ -39,11 +39,10 @@ void report_advise_cancel(const struct report_item *line, const char *data, stru
 
 void report_write_sending_json(struct json_writer *json, const struct report_item *line)
 {
-	if (report_sending(line) || line->kind == REPORT_FAILED) {
-		json_name(json, "will_send");
-		json_boolean(json,
-			     line->detail == DETAIL_WILL_SEND || line->detail == DETAIL_MAY_FINISH);
-	}
+	if (report_sending(line) || line->kind == REPORT_FAILED)
+		json_put_boolean(json, "will_send",
+				 line->detail == DETAIL_WILL_SEND ||
+					 line->detail == DETAIL_MAY_FINISH);
 	if (line->kind == REPORT_FINISHING || line->detail == DETAIL_MAY_FINISH)
 		json_put_time(json, "finish_by", line->finish_by_ms);
 }

@@ -31,7 +31,7 @@ static bool may_need_certificate(const struct exchange *exchange, const struct c
 	if (exchange->has_certificate)
 		return true;
 	if (status == 401 || status == 403)
-		return !headers_value(&exchange->request, STR("Authorization")).len;
+		return !http_request_value(&exchange->request, STR("Authorization")).len;
 	if (status)
 		return status == 496 || (status == 400 && str_starts_with(type, STR("text/html")));
 	return call->is_dropped || unreachable_cause(call) == DETAIL_TLS;

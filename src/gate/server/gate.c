@@ -333,7 +333,7 @@ static void put_in_force(struct gate *gate, struct settings_hold *hold)
 		require(worker_reload(&gate->workers[i], hold));
 	require(background_reload(gate, hold));
 	if (!gate->overrides.is_background)
-		projects_reload(gate, NULL);
+		projects_reload(gate);
 	issuer_reload(gate->issuer);
 	peers_reload(gate);
 	if (gate->on_reload)
@@ -524,7 +524,7 @@ static void on_signal(uv_signal_t *handle, int signal)
 		return;
 	}
 	if (gate->overrides.is_background && !atomic_load(&gate->is_draining))
-		projects_reload(gate, NULL);
+		projects_reload(gate);
 	gate_reload(gate);
 }
 

@@ -276,10 +276,10 @@ void interception_begin(struct exchange *exchange)
 		remove_run_headers(&exchange->request);
 	exchange->request.is_persistent &= interception->is_tunnel;
 	if (!interception->is_tunnel)
-		exchange->request.method =
-			http_proxied_method(exchange->request.method,
-					    headers_value(&exchange->request, STR("User-Agent")),
-					    exchange->request.framing);
+		exchange->request.method = http_proxied_method(
+			exchange->request.method,
+			http_request_value(&exchange->request, STR("User-Agent")),
+			exchange->request.framing);
 }
 
 bool interception_route(const struct settings *settings, struct exchange *exchange,

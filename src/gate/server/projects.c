@@ -30,6 +30,8 @@ struct update {
 	struct settings_hold *hold;
 };
 
+static void apply_edits(struct gate *gate, const char *file, const struct settings *loaded);
+
 static void project_free(struct project *project)
 {
 	struct project_source *source = &project->source;
@@ -50,7 +52,10 @@ static int out_of_memory(char why[PROJECT_WHY_SIZE])
 	return fail(FAIL_MEMORY);
 }
 
-/* The file's upstream that gets the requests of `added`, if it can have that profile; or NULL. */
+/*
+ * The file's upstream that gets the requests of `added`, if it has that profile; or NULL.
+ * A background gateway may also give the profile to an upstream that has none.
+ */
 static const struct settings_upstream *find_declared(const struct settings *settings,
 						     const struct settings_run_upstream *added,
 						     bool is_background)
@@ -108,12 +113,33 @@ static int add_profiles_to_file(const char *file, struct settings_override overr
 	return r;
 }
 
+/* What another command has loaded from the same file and variables, if none has changed. */
+static struct settings *find_loaded(const struct project *project)
+{
+	const struct project_source *own = &project->source;
+	struct list *projects = &project->gate->projects;
+
+	for (struct list *link = projects->previous; link != projects; link = link->previous) {
+		const struct project *other = list_entry(link, struct project, link);
+		struct settings *loaded = other->hold->settings->original;
+
+		if (loaded && strcmp(other->source.file, own->file) == 0 &&
+		    str_equal(str_from(other->source.upstream), str_from(own->upstream)) &&
+		    settings_see_same_variables(loaded, other->source.environment,
+						own->environment))
+			return settings_are_current(loaded, own->file) ? loaded : NULL;
+	}
+	return NULL;
+}
+
 static int read_file(const struct project *project, struct settings **out_settings,
 		     char why[PROJECT_WHY_SIZE])
 {
 	const struct project_source *source = &project->source;
 	struct settings_override overrides = project->gate->overrides;
 	struct settings_report report;
+	struct settings *loaded;
+	bool is_shared;
 	int r;
 
 	if (overrides.is_background)
@@ -123,8 +149,17 @@ static int read_file(const struct project *project, struct settings **out_settin
 		overrides.run_upstreams = source->extension->upstreams;
 		overrides.run_upstream_count = source->extension->upstream_count;
 	}
+	is_shared = source->file && !overrides.run_upstream_count;
+	loaded = is_shared && !project->hold ? find_loaded(project) : NULL;
+	if (loaded)
+		return (*out_settings = settings_copy(loaded)) ? 0 : out_of_memory(why);
 	settings_report_init(&report);
 	r = settings_load(source->file, &overrides, out_settings, &report);
+	if (r == 0 && is_shared) {
+		loaded = *out_settings;
+		r = (*out_settings = settings_copy(loaded)) ? 0 : FAIL_MEMORY;
+		settings_free(loaded);
+	}
 	if (r == 0 && source->file && overrides.run_upstream_count)
 		r = add_profiles_to_file(source->file, overrides, out_settings, &report);
 	if (r == SETTINGS_WRONG && report.count)
@@ -232,6 +267,8 @@ int project_reload(struct project *project, char why[PROJECT_WHY_SIZE])
 	struct settings_hold *hold;
 	int r = read_file(project, &settings, why);
 
+	if (!project->hold && project->source.file && project->gate->overrides.is_background)
+		apply_edits(project->gate, project->source.file, r == 0 ? settings : NULL);
 	if (r == 0)
 		r = complete(project, settings, why);
 	if (r != 0) {
@@ -291,18 +328,43 @@ static void prune(struct gate *gate)
 	}
 }
 
-void projects_reload(struct gate *gate, const char *file)
+static void reload_or_refuse(struct project *project)
+{
+	char why[PROJECT_WHY_SIZE] = "";
+
+	if (project_reload(project, why) != 0)
+		reload_refuse(project->gate, &project->refused_reload, project->source.file, why);
+}
+
+void projects_reload(struct gate *gate)
 {
 	struct list *link, *after;
-	char why[PROJECT_WHY_SIZE] = "";
 
 	prune(gate);
 	list_for_each (link, after, &gate->projects) {
-		struct project *project = list_entry(link, struct project, link);
-		const char *own = project->source.file;
+		if (list_entry(link, struct project, link)->source.file)
+			reload_or_refuse(list_entry(link, struct project, link));
+	}
+}
 
-		if (own && (!file || strcmp(own, file) == 0) && project_reload(project, why) != 0)
-			reload_refuse(gate, &project->refused_reload, own, why);
+/*
+ * Each start applies the edits of its file to the other commands that use it. One with the same
+ * variables needs no reload without an edit, because the start checks the same keys in the store.
+ */
+static void apply_edits(struct gate *gate, const char *file, const struct settings *loaded)
+{
+	struct list *link, *after;
+
+	prune(gate);
+	list_for_each (link, after, &gate->projects) {
+		struct project *other = list_entry(link, struct project, link);
+		const struct settings *settings = other->hold->settings;
+
+		if (other->source.file && strcmp(other->source.file, file) == 0 &&
+		    (!loaded || other->refused_reload.at_ms ||
+		     settings->project.digest != loaded->project.digest ||
+		     !settings_are_current(settings, file)))
+			reload_or_refuse(other);
 	}
 }
 

@@ -130,7 +130,7 @@ static void note_proxy(struct worker *worker, const struct exchange *exchange)
 	const struct settings *settings = worker->generation->settings;
 	struct gate *gate = worker->gate;
 
-	if (!headers_value(&exchange->request, STR("X-Forwarded-For")).len ||
+	if (!http_request_value(&exchange->request, STR("X-Forwarded-For")).len ||
 	    atomic_exchange(&gate->is_behind_proxy, true))
 		return;
 	if (!headers_from_trusted_proxy(exchange, settings))

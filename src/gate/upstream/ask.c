@@ -68,12 +68,9 @@ static struct store_answer answer_of(const struct ask *ask, struct str lines)
 
 static bool is_location(struct str resource)
 {
-	for (size_t i = 0; i < resource.len; i++) {
-		if (resource.at[i] <= ' ' || resource.at[i] > '~')
-			return false;
-	}
-	return str_starts_with(resource, STR("/")) || str_starts_with(resource, STR("http://")) ||
-	       str_starts_with(resource, STR("https://"));
+	return str_is_within(resource, '!', '~') &&
+	       (str_starts_with(resource, STR("/")) || str_starts_with(resource, STR("http://")) ||
+		str_starts_with(resource, STR("https://")));
 }
 
 /* The body as the client's mutation asked for it: with its alias, and perhaps only its fields. */

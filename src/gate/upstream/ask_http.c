@@ -97,15 +97,13 @@ static bool call_data(struct call *call, struct str piece)
 	return true;
 }
 
-static void put(struct ask *ask);
-
 static void put_again(struct ask *ask)
 {
 	call_fini(&ask->call);
 	buf_fini_wiped(&ask->call_headers);
 	buf_fini_wiped(&ask->call_target);
 	buf_clear(&ask->body);
-	put(ask);
+	ask_http_start(ask);
 }
 
 static bool is_poll(const struct ask *ask)
@@ -219,7 +217,7 @@ static const struct call_events call_events = {
 	.done = call_done,
 };
 
-static void put(struct ask *ask)
+void ask_http_start(struct ask *ask)
 {
 	bool is_post = ask->inquiry->post.len > 0;
 
@@ -245,11 +243,6 @@ static void put(struct ask *ask)
 	};
 	credential_start(&ask->credential, ask->generation, ask->policy->upstream, &ask->call,
 			 &ask->call_headers);
-}
-
-void ask_http_start(struct ask *ask)
-{
-	put(ask);
 }
 
 void ask_http_abandon(struct ask *ask)

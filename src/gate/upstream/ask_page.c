@@ -71,10 +71,10 @@ static struct str with_parameter(struct str target, struct str name, struct str 
 	}
 	if (value.len && json_slot_find(value, STR(""), mem, &slot)) {
 		buf_append_byte(&out, separator);
-		tool_call_encode(&out, name);
+		text_append_encoded(&out, name);
 		buf_append_byte(&out, '=');
-		tool_call_encode(&out,
-				 slot.value->type == JSON_STRING ? slot.value->string : value);
+		text_append_encoded(&out,
+				    slot.value->type == JSON_STRING ? slot.value->string : value);
 	} else if (value.len) {
 		out.is_spoiled = true;
 	}

@@ -79,8 +79,7 @@ static bool write_fields(struct json_writer *json, const struct ask *ask, struct
 	body = payload.arguments ? payload.arguments : payload.json;
 	if (body && body->type != JSON_OBJECT)
 		body = NULL;
-	json_name(json, "fields");
-	json_open_object(json);
+	json_put_object(json, "fields");
 	for (size_t i = 0; body && i < body->object.count; i++) {
 		if (json_canonical_str(body->object.members[i].value, ask->mem, &text) != 0)
 			return false;
@@ -112,10 +111,8 @@ static void write_headers(struct json_writer *json, const struct ask *ask)
 
 		if (!name.len || !http_line_find(ask->request.headers, name, &field))
 			continue;
-		if (!written++) {
-			json_name(json, "headers");
-			json_open_object(json);
-		}
+		if (!written++)
+			json_put_object(json, "headers");
 		json_name_str(json, name);
 		json_string(json, field.value);
 	}
@@ -199,9 +196,9 @@ struct str command_question(const struct policy *policy, const struct store_requ
 		if (unique->by[i].header.len)
 			continue;
 		buf_append_byte(&out, '&');
-		tool_call_encode(&out, unique->by[i].name);
+		text_append_encoded(&out, unique->by[i].name);
 		buf_append_byte(&out, '=');
-		tool_call_encode(&out, str_cut(parts[i], STORED_PART_MAX));
+		text_append_encoded(&out, str_cut(parts[i], STORED_PART_MAX));
 	}
 	return text_take(&out, mem);
 }

@@ -117,12 +117,8 @@ static bool is_plain_id(struct str id)
 	struct buf masked;
 	bool is_unchanged;
 
-	if (!id.len || id.len > REFERENCE_MAX)
+	if (!id.len || id.len > REFERENCE_MAX || !str_is_within(id, '!', '~'))
 		return false;
-	for (size_t i = 0; i < id.len; i++) {
-		if (id.at[i] <= ' ' || id.at[i] > '~')
-			return false;
-	}
 	buf_init(&masked, REFERENCE_MAX);
 	mask_value(id, REFERENCE_MAX, &masked);
 	is_unchanged = str_equal(buf_str(&masked), id);

@@ -47,10 +47,8 @@ int forward_retry_after_s(struct str lines, int64_t now_ms)
 
 	if (str_to_u64(text, RETRY_AFTER_MAX_S, &seconds))
 		return (int)seconds;
-	for (size_t i = 0; i < text.len; i++) {
-		if (text.at[i] < '0' || text.at[i] > '9')
-			return seconds_until(text, now_ms);
-	}
+	if (!str_is_within(text, '0', '9'))
+		return seconds_until(text, now_ms);
 	return text.len ? RETRY_AFTER_MAX_S : -1;
 }
 
@@ -390,6 +388,7 @@ void forward_settlement(struct forward *forward, struct str account, struct stor
 	command->kind = STORE_SETTLE;
 	command->move.event = forward->event;
 	command->move.answer = answer_of(forward);
+	command->move.met_write = forward->met_write;
 	command->move.is_unauthorized = rejects_client_credential(forward);
 	command->move.retention_ms = policy->retention_ms;
 	command->move.plain_retention_ms = policy->plain_retention_ms;

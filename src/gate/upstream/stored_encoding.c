@@ -1,6 +1,7 @@
 /* Decodes a stored response for a client that did not ask for its encoding. */
 #include "gate/upstream/stored_encoding.h"
 
+#include "core/name_words.h"
 #include "core/text.h"
 #include "gate/upstream/forward.h"
 
@@ -26,15 +27,11 @@ void stored_encoding_mark(struct str request_lines, struct buf *headers)
 
 bool stored_encoding_is_digest(struct str name)
 {
-	return str_equal_nocase(name, STR("Content-MD5")) ||
-	       str_equal_nocase(name, STR("Content-Digest")) ||
-	       str_equal_nocase(name, STR("Repr-Digest")) ||
-	       str_equal_nocase(name, STR("Digest")) || str_equal_nocase(name, STR("X-Amz-Crc32"));
+	return name_is_among(name, "Content-MD5 Content-Digest Repr-Digest Digest X-Amz-Crc32");
 }
 
 static struct str decoded_headers(struct str headers, struct arena *mem)
 {
-	struct str result = {0};
 	struct http_field field;
 	struct buf out;
 
@@ -44,10 +41,7 @@ static struct str decoded_headers(struct str headers, struct arena *mem)
 		    !stored_encoding_is_digest(field.name))
 			http_write_field(&out, field.name, field.value);
 	}
-	if (!out.is_spoiled)
-		result = arena_str(mem, buf_str(&out));
-	buf_fini(&out);
-	return result;
+	return text_take(&out, mem);
 }
 
 /* An encoding with a weight counts as not accepted, which only costs its decoding. */

@@ -4,12 +4,6 @@
 #include "core/command/cap.h"
 #include "gate/policy.h"
 
-static void member_text(struct json_writer *json, const char *name, const char *value)
-{
-	json_name(json, name);
-	json_text(json, value);
-}
-
 /* Seconds; null: forever. */
 static void member_duration(struct json_writer *json, const char *name, int64_t ms)
 {
@@ -23,8 +17,7 @@ static void member_duration(struct json_writer *json, const char *name, int64_t 
 static void write_parts(struct json_writer *json, const char *name, const struct rule_part *parts,
 			size_t count)
 {
-	json_name(json, name);
-	json_open_array(json);
+	json_put_array(json, name);
 	for (size_t i = 0; i < count; i++)
 		json_string(json, parts[i].name);
 	json_close_array(json);
@@ -34,25 +27,23 @@ static void write_unique(struct json_writer *json, const struct action *action)
 {
 	const struct rule_unique *unique = &action->unique;
 
-	json_name(json, "unique");
-	json_open_object(json);
+	json_put_object(json, "unique");
 	write_parts(json, "by", unique->by, unique->count);
 	member_duration(json, "for", unique->for_ms);
 	if (rule_allows_equal_writes(unique))
-		member_text(json, "per", unique->is_per_task ? "task" : "content");
+		json_put_c_text(json, "per", unique->is_per_task ? "task" : "content");
 	if (action->contract == CONTRACT_BUSINESS_KEY)
-		member_text(json, "scope", unique->is_global ? "global" : "account");
+		json_put_c_text(json, "scope", unique->is_global ? "global" : "account");
 	json_close_object(json);
 }
 
 static void write_lock(struct json_writer *json, const struct rule_lock *lock)
 {
-	json_name(json, "lock");
-	json_open_object(json);
+	json_put_object(json, "lock");
 	write_parts(json, "on", lock->on, lock->count);
 	if (lock->resource.len)
 		json_pair(json, "resource", lock->resource);
-	member_text(json, "held", lock->is_queue ? "queue" : "refuse");
+	json_put_c_text(json, "held", lock->is_queue ? "queue" : "refuse");
 	if (lock->version.len)
 		json_pair(json, "version", lock->version);
 	json_close_object(json);
@@ -60,27 +51,24 @@ static void write_lock(struct json_writer *json, const struct rule_lock *lock)
 
 static void write_budget(struct json_writer *json, const struct rule_budget *budget)
 {
-	json_name(json, "budget");
-	json_open_object(json);
+	json_put_object(json, "budget");
 	json_pair(json, "of", budget->of.name);
 	json_pair(json, "amount", budget->amount);
-	member_text(json, "if_unknown", budget->lets_unknown ? "allow" : "refuse");
+	json_put_c_text(json, "if_unknown", budget->lets_unknown ? "allow" : "refuse");
 	json_close_object(json);
 }
 
 static void write_caps(struct json_writer *json, const struct action *action)
 {
-	json_name(json, "caps");
-	json_open_array(json);
+	json_put_array(json, "caps");
 	for (const struct cap *cap = action->caps; cap < action->caps + action->cap_count; cap++) {
 		json_open_object(json);
 		if (cap->amount.len) {
 			json_pair(json, "amount", cap->amount);
-			member_text(json, "currency", cap->currency);
+			json_put_c_text(json, "currency", cap->currency);
 		}
-		json_name(json, cap->amount.len ? "max" : "writes");
-		json_integer(json, cap->limit);
-		member_text(json, "per", cap_period_name(cap->period));
+		json_put_integer(json, cap->amount.len ? "max" : "writes", cap->limit);
+		json_put_c_text(json, "per", cap_period_name(cap->period));
 		json_close_object(json);
 	}
 	json_close_array(json);
@@ -88,8 +76,7 @@ static void write_caps(struct json_writer *json, const struct action *action)
 
 static void write_opens_budget(struct json_writer *json, const struct rule_opens_budget *opens)
 {
-	json_name(json, "opens_budget");
-	json_open_object(json);
+	json_put_object(json, "opens_budget");
 	json_pair(json, "id", opens->id);
 	json_pair(json, "amount", opens->amount);
 	json_close_object(json);
@@ -100,9 +87,8 @@ void action_rules_json(struct json_writer *json, const struct settings *settings
 {
 	const struct policy policy = policy_of(settings, action);
 
-	json_name(json, "rules");
-	json_open_object(json);
-	member_text(json, "dispatch", action->is_outbox ? "outbox" : "sync");
+	json_put_object(json, "rules");
+	json_put_c_text(json, "dispatch", action->is_outbox ? "outbox" : "sync");
 	json_put_boolean(json, "needs_token",
 			 !action->is_natural && !action->inbox.is_declared &&
 				 (!policy_has_business_key(&policy) ||
@@ -114,8 +100,7 @@ void action_rules_json(struct json_writer *json, const struct settings *settings
 	if (rule_has_unique(&action->unique))
 		write_unique(json, action);
 	if (action->may_differ.count) {
-		json_name(json, "may_differ");
-		json_open_array(json);
+		json_put_array(json, "may_differ");
 		for (size_t i = 0; i < action->may_differ.count; i++)
 			json_string(json, action->may_differ.pointers[i]);
 		json_close_array(json);

@@ -40,16 +40,6 @@ struct telling {
 	struct arena *mem;
 };
 
-static void member_id(struct json_writer *json, const char *name, const struct operation_id *id)
-{
-	char text[OPERATION_ID_TEXT + 1];
-
-	operation_id_write(id, text);
-	if (name)
-		json_name(json, name);
-	json_text(json, text);
-}
-
 const char *approval_stand_name(enum approval_stand stand)
 {
 	switch (stand) {
@@ -150,23 +140,11 @@ static const struct json_value *read_kept(struct json_writer *json, struct str p
 	return r == 0 ? value : NULL;
 }
 
-static void write_value(struct json_writer *json, const struct json_value *value, struct arena *mem)
-{
-	struct str text;
-
-	if (!value)
-		json_null(json);
-	else if (json_canonical_str(value, mem, &text) == 0)
-		json_raw(json, text);
-	else
-		json->out->is_spoiled = true;
-}
-
 static void member_value(struct json_writer *json, const char *name, const struct json_value *value,
 			 struct arena *mem)
 {
 	json_name(json, name);
-	write_value(json, value, mem);
+	json_tree(json, value, mem);
 }
 
 /* -- who has answered -------------------------------------------------------------- */
@@ -186,14 +164,6 @@ static void write_answer(struct json_writer *json, const struct json_value *answ
 	json_close_object(json);
 }
 
-static bool is_consent(const struct json_value *answer)
-{
-	const struct json_value *verdict = json_member(answer, STR("verdict"));
-
-	return verdict && verdict->type == JSON_STRING &&
-	       str_equal(verdict->string, STR("approved"));
-}
-
 /* The credentials of those who agreed; and every answer, whole. */
 static void write_answers(struct json_writer *json, const struct store_approval *approval,
 			  struct arena *mem)
@@ -202,14 +172,12 @@ static void write_answers(struct json_writer *json, const struct store_approval 
 		read_kept(json, STR(""), VIEWER_APPROVER, approval->answers, mem);
 	size_t count = answers && answers->type == JSON_ARRAY ? answers->array.count : 0;
 
-	json_name(json, "approved_by");
-	json_open_array(json);
+	json_put_array(json, "approved_by");
 	for (size_t i = 0; i < count; i++)
-		if (is_consent(answers->array.items[i]))
-			write_value(json, json_member(answers->array.items[i], STR("by")), mem);
+		if (str_equal(json_member_str(answers->array.items[i], "verdict"), STR("approved")))
+			json_tree(json, json_member(answers->array.items[i], STR("by")), mem);
 	json_close_array(json);
-	json_name(json, "answers");
-	json_open_array(json);
+	json_put_array(json, "answers");
 	for (size_t i = 0; i < count; i++)
 		write_answer(json, answers->array.items[i], mem);
 	json_close_array(json);
@@ -217,10 +185,8 @@ static void write_answers(struct json_writer *json, const struct store_approval 
 
 static void write_standing(struct json_writer *json, const struct store_approval *approval)
 {
-	json_name(json, "needed");
-	json_integer(json, approval->needed);
-	json_name(json, "given");
-	json_integer(json, approval->given);
+	json_put_integer(json, "needed", approval->needed);
+	json_put_integer(json, "given", approval->given);
 	json_put_time(json, "expires_at", approval->expires_ms);
 }
 
@@ -237,8 +203,7 @@ void approval_member_json(struct json_writer *json, const struct store_approval 
 		return;
 	}
 	json_open_object(json);
-	json_name(json, "state");
-	json_text(json, approval_stand_name(approval->stand));
+	json_put_c_text(json, "state", approval_stand_name(approval->stand));
 	write_standing(json, approval);
 	json_put_time(json, "asked_at", approval->asked_ms);
 	member_value(json, "summary", approval_part(shown, "summary"), mem);
@@ -298,9 +263,8 @@ void approval_earlier_json(struct json_writer *json, const struct store_command 
 	buf_init(&error, PREVIEW_MAX);
 	if (viewer == VIEWER_APPROVER)
 		write_error(&error, write, action, find->mem);
-	json_name(json, "earlier_unknown");
-	json_open_object(json);
-	member_id(json, "operation", &write->id);
+	json_put_object(json, "earlier_unknown");
+	operation_id_json(json, "operation", &write->id);
 	json_put_time(json, "at", write->updated_ms);
 	json_put_text(json, "error", buf_str(&error));
 	json_close_object(json);
@@ -327,8 +291,7 @@ static void write_destination(struct json_writer *json, const struct telling *te
 	if (upstream)
 		url = arena_printf(telling->mem, "%.*s%.*s", STR_ARG(upstream->url.text),
 				   STR_ARG(target));
-	json_name(json, "destination");
-	json_open_object(json);
+	json_put_object(json, "destination");
 	json_put_text(json, "upstream", upstream_plain_name(operation->upstream));
 	json_put_text(json, "method", operation->method);
 	json_put_text(json, "url", path_mask(url, &room));
@@ -415,8 +378,7 @@ static void write_preview(struct json_writer *json, const struct telling *tellin
 	}
 	if (telling->viewer == VIEWER_AUDITOR) {
 		json_null(json);
-		json_name(json, "body_truncated");
-		json_boolean(json, false);
+		json_put_boolean(json, "body_truncated", false);
 		return;
 	}
 	coding = http_line_value(store_found(telling->find)->request.headers,
@@ -431,30 +393,19 @@ static void write_preview(struct json_writer *json, const struct telling *tellin
 		buf_printf(&visible, "… (%zu bytes in total)", body.len);
 	json->out->is_spoiled |= r < 0 || visible.is_spoiled;
 	json_string(json, buf_str(&visible));
-	json_name(json, "body_truncated");
-	json_boolean(json, is_truncated);
+	json_put_boolean(json, "body_truncated", is_truncated);
 	buf_fini(&visible);
 	buf_fini(&decoded);
 }
 
 static void write_asker(struct json_writer *json, const struct telling *telling)
 {
-	json_name(json, "asked");
-	json_open_object(json);
+	json_put_object(json, "asked");
 	json_put_text(json, "by", telling->approval->asked_by);
 	json_put_text(json, "agent", telling->approval->asked_agent);
 	json_put_text(json, "account", telling->operation->account);
 	json_put_time(json, "at", telling->approval->asked_ms);
 	json_close_object(json);
-}
-
-static void member_hash(struct json_writer *json, const char *name, const struct hash *hash)
-{
-	char text[2 * HASH_SIZE];
-
-	hex_write(hash->bytes, HASH_SIZE, text);
-	json_name(json, name);
-	json_string(json, str_of(text, sizeof(text)));
 }
 
 static void write_body(struct json_writer *json, struct telling *telling)
@@ -464,16 +415,15 @@ static void write_body(struct json_writer *json, struct telling *telling)
 	telling->shown = read_kept(json, telling->operation->path, telling->viewer, approval->shown,
 				   telling->mem);
 	json_put_text(json, "action", telling->operation->action);
-	json_name(json, "state");
-	json_text(json, approval_stand_name(approval->stand));
+	json_put_c_text(json, "state", approval_stand_name(approval->stand));
 	write_destination(json, telling);
 	write_shown(json, telling);
 	write_amounts(json, telling);
 	member_value(json, "sent", approval_part(telling->shown, "sent"), telling->mem);
 	write_preview(json, telling);
 	marker_member_json(json, telling->operation);
-	member_hash(json, "fingerprint", &telling->operation->fingerprint);
-	member_hash(json, "question", &approval->policy);
+	json_put_hex(json, "fingerprint", telling->operation->fingerprint.bytes, HASH_SIZE);
+	json_put_hex(json, "question", approval->policy.bytes, HASH_SIZE);
 	write_asker(json, telling);
 	write_standing(json, approval);
 	write_answers(json, approval, telling->mem);
@@ -536,11 +486,10 @@ static void write_previous(struct json_writer *json, const struct telling *telli
 	json_name(json, "previous");
 	if (then) {
 		json_open_object(json);
-		member_id(json, "operation", &store_found(find)->previous);
+		operation_id_json(json, "operation", &store_found(find)->previous);
 		json_put_time(json, "at", store_found(find)->previous_ms);
 		member_value(json, "command", approval_part(then, "command"), telling->mem);
-		json_name(json, "related");
-		json_boolean(json, is_related(telling, then));
+		json_put_boolean(json, "related", is_related(telling, then));
 		json_close_object(json);
 	} else {
 		json_null(json);
@@ -557,8 +506,7 @@ static void write_different_request(struct json_writer *json, const struct store
 
 		if (attempt->note_code != NOTE_CODE_DIFFERS)
 			continue;
-		json_name(json, "different_request");
-		json_open_object(json);
+		json_put_object(json, "different_request");
 		json_put_time(json, "at", attempt->at_ms);
 		json_pair(json, "differs_in", attempt->differs_in);
 		json_close_object(json);
@@ -571,12 +519,10 @@ static void write_identical(struct json_writer *json, const struct store_identic
 {
 	if (!identical->completed_ms)
 		return;
-	json_name(json, "identical_write");
-	json_open_object(json);
-	member_id(json, "operation", &identical->id);
+	json_put_object(json, "identical_write");
+	operation_id_json(json, "operation", &identical->id);
 	json_put_time(json, "at", identical->completed_ms);
-	json_name(json, "result_given");
-	json_boolean(json, identical->is_reported);
+	json_put_boolean(json, "result_given", identical->is_reported);
 	json_close_object(json);
 }
 
@@ -596,12 +542,10 @@ void approval_found_json(struct json_writer *json, const struct store_command *f
 	json_name(json, "operation");
 	operation_found_json(json, find, settings, now_ms, viewer);
 	write_body(json, &telling);
-	json_name(json, "alike");
-	json_integer(json, (int64_t)store_found(find)->alike_count);
-	json_name(json, "alike_ids");
-	json_open_array(json);
+	json_put_integer(json, "alike", (int64_t)store_found(find)->alike_count);
+	json_put_array(json, "alike_ids");
 	for (size_t i = 0; i < store_found(find)->alike_count; i++)
-		member_id(json, NULL, &store_found(find)->alike[i]);
+		operation_id_json(json, NULL, &store_found(find)->alike[i]);
 	json_close_array(json);
 	write_previous(json, &telling);
 	write_different_request(json, store_found(find));
@@ -622,17 +566,15 @@ static void write_alike(struct json_writer *json, const struct store_command *li
 {
 	size_t count = 0;
 
-	json_name(json, "alike_ids");
-	json_open_array(json);
+	json_put_array(json, "alike_ids");
 	for (size_t other = 0; other < list->list.found_count; other++) {
 		if (!are_alike(list, i, other))
 			continue;
-		member_id(json, NULL, &list->list.found[other].id);
+		operation_id_json(json, NULL, &list->list.found[other].id);
 		count++;
 	}
 	json_close_array(json);
-	json_name(json, "alike");
-	json_integer(json, (int64_t)count);
+	json_put_integer(json, "alike", (int64_t)count);
 }
 
 /* Each in memory of its own: together they have more values than one request may. */
@@ -666,8 +608,7 @@ void approval_list_json(struct json_writer *json, const struct store_command *li
 			const struct gate *gate, enum viewer viewer)
 {
 	json_open_object(json);
-	json_name(json, "approvals");
-	json_open_array(json);
+	json_put_array(json, "approvals");
 	for (size_t i = 0; i < list->list.found_count; i++)
 		write_item(json, list, i, gate, viewer);
 	json_close_array(json);

@@ -17,15 +17,10 @@ static void spoil(struct walk *walk)
 
 static void write_side(struct walk *walk, const char *name, const struct json_value *value)
 {
-	struct str text;
-
 	if (!value)
 		return;
 	json_name(walk->json, name);
-	if (json_canonical_str(value, walk->mem, &text) == 0)
-		json_raw(walk->json, text);
-	else
-		spoil(walk);
+	json_tree(walk->json, value, walk->mem);
 }
 
 static void tell(struct walk *walk, struct str path, const struct json_value *from,
@@ -34,8 +29,7 @@ static void tell(struct walk *walk, struct str path, const struct json_value *fr
 	if (walk->told++ >= DIFFERENCES_MAX)
 		return;
 	json_open_object(walk->json);
-	json_name(walk->json, "path");
-	json_string(walk->json, path);
+	json_pair(walk->json, "path", path);
 	write_side(walk, "from", from);
 	write_side(walk, "to", to);
 	json_close_object(walk->json);

@@ -37,21 +37,11 @@ struct telling {
 static bool has_downstream_key(const struct store_operation *operation,
 			       const struct settings *settings);
 
-static void member_hash(struct json_writer *json, const char *name, const struct hash *hash)
-{
-	char text[2 * HASH_SIZE];
-
-	hex_write(hash->bytes, HASH_SIZE, text);
-	json_name(json, name);
-	json_string(json, str_of(text, sizeof(text)));
-}
-
 static void write_job(struct json_writer *json, const struct store_job *job)
 {
 	if (!job->accepted_ms)
 		return;
-	json_name(json, "job");
-	json_open_object(json);
+	json_put_object(json, "job");
 	json_put_text(json, "state", job->state);
 	json_put_time(json, "accepted", job->accepted_ms);
 	json_close_object(json);
@@ -82,7 +72,7 @@ static void write_response(struct json_writer *json, const struct telling *telli
 	json_open_object(json);
 	json_put_integer(json, "status", answer->status);
 	json_put_integer(json, "length", (int64_t)answer->length);
-	member_hash(json, "digest", &answer->digest);
+	json_put_hex(json, "digest", answer->digest.bytes, HASH_SIZE);
 	json_put_boolean(json, "kept", answer->is_kept);
 	if (record_has_supplied_response(operation))
 		json_put_boolean(json, "supplied", true);
@@ -112,17 +102,18 @@ static void write_attempt(struct json_writer *json, const struct store_attempt *
 {
 	json_open_object(json);
 	json_put_time(json, "at", attempt->at_ms);
-	json_name(json, "outcome");
-	json_text(json, outcome_name(shown_outcome(attempt)));
-	json_name(json, "by");
-	json_text(json, store_actor_name(attempt->by));
+	json_put_c_text(json, "outcome", outcome_name(shown_outcome(attempt)));
+	json_put_c_text(json, "by", store_actor_name(attempt->by));
 	json_put_text(json, "agent", attempt->agent);
 	if (!is_for_caller) {
 		json_put_text(json, "credential", attempt->credential);
 		json_put_text(json, "handling", str_from(attempt_handling(attempt, is_first)));
 	}
-	if (!is_for_caller && attempt_is_held(attempt))
+	if (!is_for_caller && attempt_is_held(attempt)) {
 		json_put_boolean(json, "held", true);
+		if (attempt->note_code == NOTE_CODE_HELD && attempt->problem.len)
+			json_put_text(json, "problem", attempt->problem);
+	}
 	if (!is_for_caller && !is_first && attempt_is_refused(attempt)) {
 		json_put_boolean(json, "refused", true);
 		json_put_text(json, "problem", attempt->problem);
@@ -163,12 +154,9 @@ static void write_summary(struct json_writer *json, const struct telling *tellin
 static void write_identity(struct json_writer *json, const struct store_operation *operation,
 			   bool is_for_caller)
 {
-	char id[OPERATION_ID_TEXT + 1];
 	struct masked_path room;
 
-	operation_id_write(&operation->id, id);
-	json_name(json, "id");
-	json_text(json, id);
+	operation_id_json(json, "id", &operation->id);
 	if (!is_for_caller)
 		json_put_text(json, "account", operation->account);
 	json_put_text(json, "token", operation->token);
@@ -176,18 +164,16 @@ static void write_identity(struct json_writer *json, const struct store_operatio
 	json_put_text(json, "method", operation->method);
 	json_put_text(json, "path", path_mask(operation->path, &room));
 	json_put_text(json, "upstream", upstream_plain_name(operation->upstream));
-	member_hash(json, "fingerprint", &operation->fingerprint);
+	json_put_hex(json, "fingerprint", operation->fingerprint.bytes, HASH_SIZE);
 	json_put_text(json, "retry_of", operation->retry_of);
 }
 
 static void write_http_write(struct json_writer *json, const struct store_operation *write)
 {
-	char id[OPERATION_ID_TEXT + 1];
 	struct masked_path room;
 
-	operation_id_write(&write->id, id);
 	json_open_object(json);
-	json_pair(json, "id", str_from(id));
+	operation_id_json(json, "id", &write->id);
 	json_pair(json, "method", write->method);
 	json_pair(json, "path", path_mask(write->path, &room));
 	json_pair(json, "state", str_from(operation_state_name(write->state)));
@@ -200,8 +186,7 @@ static void write_http_writes(struct json_writer *json, const struct store_opera
 	if (!call->write_count)
 		return;
 	json_put_boolean(json, "tool_error", call->state == STATE_FAILED);
-	json_name(json, "http_writes");
-	json_open_array(json);
+	json_put_array(json, "http_writes");
 	for (size_t i = 0; i < call->write_count; i++)
 		write_http_write(json, call->writes[i]);
 	json_close_array(json);
@@ -237,10 +222,10 @@ static void write_state(struct json_writer *json, const struct store_operation *
 	struct str resource = call_writes_of(operation).len ? STR("") : operation->resource;
 	struct masked_path room;
 
-	json_name(json, "state");
-	json_text(json,
-		  operation_state_name(call_writes_belie_failure(operation) ? STATE_COMPLETED
-									    : operation->state));
+	json_put_c_text(json, "state",
+			operation_state_name(call_writes_belie_failure(operation)
+						     ? STATE_COMPLETED
+						     : operation->state));
 	if (record_is_erased(operation))
 		json_put_boolean(json, "erased", true);
 	write_http_writes(json, operation);
@@ -274,8 +259,7 @@ static void write_lock(struct json_writer *json, const struct store_rule_view *v
 	static const struct operation_id nobody;
 	char holder[OPERATION_ID_TEXT + 1];
 
-	json_name(json, "lock");
-	json_open_object(json);
+	json_put_object(json, "lock");
 	json_put_text(json, "name", view->lock_name);
 	json_put_boolean(json, "holds", view->holds_lock);
 	json_put_boolean(json, "waits", view->waits_for_lock);
@@ -291,14 +275,11 @@ static void write_lock(struct json_writer *json, const struct store_rule_view *v
 static void write_budget(struct json_writer *json, const struct action *action,
 			 const struct store_rule_view *view)
 {
-	json_name(json, "budget");
-	json_open_object(json);
-	json_name(json, "currency");
-	json_text(json, view->currency);
-	if (action && action->currency_digits.count) {
+	json_put_object(json, "budget");
+	json_put_c_text(json, "currency", view->currency);
+	if (action && action->currency_digits.count)
 		json_put_integer(json, "digits",
 				 money_digits(&action->currency_digits, str_from(view->currency)));
-	}
 	json_put_integer(json, "spends", view->spends);
 	budget_room_json(json, view);
 	json_close_object(json);
@@ -308,11 +289,9 @@ static void write_budget(struct json_writer *json, const struct action *action,
 static void write_rules(struct json_writer *json, const struct action *action,
 			const struct store_rule_view *view)
 {
-	json_name(json, "rules");
-	json_open_object(json);
+	json_put_object(json, "rules");
 	if (view->has_unique) {
-		json_name(json, "unique");
-		json_open_object(json);
+		json_put_object(json, "unique");
 		json_name(json, "until");
 		if (!view->unique_until_ms)
 			json_null(json);
@@ -334,22 +313,16 @@ static void write_rules(struct json_writer *json, const struct action *action,
 
 static void write_retries(struct json_writer *json, const struct store_command *find)
 {
-	char id[OPERATION_ID_TEXT + 1];
-
-	json_name(json, "retried_by");
-	json_open_array(json);
-	for (size_t i = 0; i < store_found(find)->retry_count; i++) {
-		operation_id_write(&store_found(find)->retries[i], id);
-		json_text(json, id);
-	}
+	json_put_array(json, "retried_by");
+	for (size_t i = 0; i < store_found(find)->retry_count; i++)
+		operation_id_json(json, NULL, &store_found(find)->retries[i]);
 	json_close_array(json);
 }
 
 static void write_attempts(struct json_writer *json, const struct store_find *find,
 			   bool is_for_caller)
 {
-	json_name(json, "attempts");
-	json_open_array(json);
+	json_put_array(json, "attempts");
 	for (size_t i = 0; i < find->attempt_count; i++) {
 		if (!is_for_caller || find->attempts[i].note_code != NOTE_CODE_OTHER_CALLER)
 			write_attempt(json, &find->attempts[i], i == 0, is_for_caller);
@@ -390,8 +363,7 @@ static void write_unique_per(struct json_writer *json, const struct telling *tel
 
 	for (size_t i = 0; action && i < action->route.parameter_count; i++)
 		has_path |= !(action->unique.without >> i & 1);
-	json_name(json, "unique_per");
-	json_open_array(json);
+	json_put_array(json, "unique_per");
 	if (action && action->unique.is_per_task)
 		json_text(json, "task");
 	if (telling->operation->is_per_content)
@@ -411,8 +383,7 @@ static void write_previews(struct json_writer *json, const struct store_find *fi
 	}
 	if (!held.len)
 		return;
-	json_name(json, "held_requests");
-	json_open_array(json);
+	json_put_array(json, "held_requests");
 	while (str_split(&held, '\n', &line))
 		json_raw(json, line);
 	json_close_array(json);
@@ -561,8 +532,7 @@ static void end_list(struct json_writer *json, const struct store_command *list)
 void operation_list_json(struct json_writer *json, const struct store_command *list,
 			 const struct settings *settings, int64_t now_ms)
 {
-	json_name(json, "operations");
-	json_open_array(json);
+	json_put_array(json, "operations");
 	for (size_t i = 0; i < list->list.found_count; i++)
 		operation_listed_json(json, &list->list.found[i], settings, now_ms, VIEWER_CALLER);
 	end_list(json, list);
@@ -573,8 +543,7 @@ void operation_list_with_hosts_json(struct json_writer *json, const struct store
 {
 	char host[HOST_TEXT_SIZE];
 
-	json_name(json, "operations");
-	json_open_array(json);
+	json_put_array(json, "operations");
 	for (size_t i = 0; i < list->list.found_count; i++) {
 		const struct store_operation *operation = &list->list.found[i];
 		struct telling telling = telling_of(operation, gate_settings_of(gate, operation),
@@ -599,4 +568,14 @@ void list_next_json(struct json_writer *json, const struct operation_id *next, c
 	operation_id_write(next, id);
 	snprintf(cursor, sizeof(cursor), "%s%s", prefix, id);
 	json_text(json, cursor);
+}
+
+void operation_id_json(struct json_writer *json, const char *name, const struct operation_id *id)
+{
+	char text[OPERATION_ID_TEXT + 1];
+
+	operation_id_write(id, text);
+	if (name)
+		json_name(json, name);
+	json_text(json, text);
 }

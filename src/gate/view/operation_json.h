@@ -35,6 +35,9 @@ void operation_found_json(struct json_writer *json, const struct store_command *
 void operation_list_json(struct json_writer *json, const struct store_command *list,
 			 const struct settings *settings, int64_t now_ms);
 
+/* A member with that ID; an item of an array if `name` is NULL. */
+void operation_id_json(struct json_writer *json, const char *name, const struct operation_id *id);
+
 struct gate;
 
 /* Control thread: the same for an operator, with the `host` of each operation's upstream. */

@@ -30,7 +30,7 @@ static const char *const remedies[] = {"approve", "deny", "send", "cancel", "res
 static const char *const stalls[] = {
 	[STALL_DORMANT] = "the gateway sends nothing until a run or an MCP wrapper uses it",
 	[STALL_NO_UPSTREAM] = "no loaded file declares its upstream or MCP server",
-	[STALL_DISCONNECTED] = "its MCP server is not connected",
+	[STALL_DISCONNECTED] = "its MCP server is not connected; start the MCP host to send it",
 	[STALL_NEVER_RETRIED] = ("a probe found nothing, and no retry has sent it since; a write "
 				 "with another idempotency key may have replaced it"),
 	[STALL_NO_PROGRESS] = "it has made no progress",
@@ -72,8 +72,7 @@ void pending_members_json(struct json_writer *json, const struct store_operation
 
 void retry_member_json(struct json_writer *json, const struct next_action *next)
 {
-	json_name(json, "retry");
-	json_open_object(json);
+	json_put_object(json, "retry");
 	json_pair(json, "advice", str_from(advice_name(next->advice)));
 	json_put_integer(json, "after", next->advice_after_s);
 	json_close_object(json);
@@ -108,8 +107,7 @@ struct str stall_text(const struct store_operation *operation, const struct next
 static void write_step(struct json_writer *json, const struct store_operation *operation,
 		       const struct next_action *next)
 {
-	json_name(json, "next_action");
-	json_open_object(json);
+	json_put_object(json, "next_action");
 	json_pair(json, "what", str_from(steps[next->step].name));
 	json_put_text(json, "by", str_from(steps[next->step].by));
 	if (next->at_ms)
@@ -132,8 +130,7 @@ void operator_members_json(struct json_writer *json, const struct store_operatio
 		write_step(json, operation, next);
 	if (!next->remedies)
 		return;
-	json_name(json, "remedies");
-	json_open_array(json);
+	json_put_array(json, "remedies");
 	for (size_t i = 0; i < sizeof(remedies) / sizeof(remedies[0]); i++) {
 		if (next->remedies >> i & 1)
 			json_text(json, remedies[i]);

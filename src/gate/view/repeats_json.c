@@ -1,10 +1,11 @@
 /* Writes an operation's replays, refusals and duplicates (see repeats_json.h). */
 #include "gate/view/repeats_json.h"
 
+#include "gate/view/operation_json.h"
+
 static void write_task_requests(struct json_writer *json, const struct store_repeats *repeats)
 {
-	json_name(json, "task_requests");
-	json_open_array(json);
+	json_put_array(json, "task_requests");
 	for (size_t i = 0; i < repeats->request_count; i++) {
 		json_open_object(json);
 		json_pair(json, "run", repeats->requests[i].run);
@@ -17,8 +18,7 @@ static void write_task_requests(struct json_writer *json, const struct store_rep
 
 static void write_refusals(struct json_writer *json, const struct store_repeats *repeats)
 {
-	json_name(json, "refusals");
-	json_open_array(json);
+	json_put_array(json, "refusals");
 	for (size_t i = 0; i < repeats->refusal_count; i++) {
 		const struct store_refusal *refusal = &repeats->refusals[i];
 
@@ -35,20 +35,15 @@ static void write_refusals(struct json_writer *json, const struct store_repeats 
 
 void repeats_members_json(struct json_writer *json, const struct store_repeats *repeats)
 {
-	char id[OPERATION_ID_TEXT + 1];
-
 	json_name(json, "replays"); /* op explain adds its own "replayed" */
 	json_integer(json, repeats->replayed);
 	json_put_integer(json, "held", repeats->held);
 	json_put_integer(json, "refused", repeats->refused);
 	if (repeats->refused)
 		write_refusals(json, repeats);
-	json_name(json, "executed_twice");
-	json_open_array(json);
-	for (size_t i = 0; i < repeats->duplicate_count; i++) {
-		operation_id_write(&repeats->duplicates[i], id);
-		json_text(json, id);
-	}
+	json_put_array(json, "executed_twice");
+	for (size_t i = 0; i < repeats->duplicate_count; i++)
+		operation_id_json(json, NULL, &repeats->duplicates[i]);
 	json_close_array(json);
 	if (repeats->spans_accounts)
 		json_put_boolean(json, "credential_differs", true);
@@ -58,8 +53,7 @@ void repeats_members_json(struct json_writer *json, const struct store_repeats *
 		write_task_requests(json, repeats);
 	if (!repeats->allowed_ms)
 		return;
-	json_name(json, "repeat_allowed");
-	json_open_object(json);
+	json_put_object(json, "repeat_allowed");
 	json_put_time(json, "at", repeats->allowed_ms);
 	json_put_boolean(json, "used", repeats->is_permit_used);
 	json_close_object(json);

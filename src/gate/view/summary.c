@@ -4,11 +4,11 @@
 #include "base/err.h"
 #include "base/terminal.h"
 #include "core/name.h"
+#include "core/name_cache.h"
 #include "core/path_mask.h"
 #include "core/rules/approval.h"
 #include "core/rules/mask.h"
 #include "core/rules/rule_facts.h"
-#include "gate/name_cache.h"
 
 enum { SUMMARY_MAX = 64 * 1024, KEY_LINE_MAX = 128 };
 
@@ -144,8 +144,7 @@ struct str summary_key_line(const struct action *action, struct str path,
 static void write_business_key(struct summary *summary, const struct action *action,
 			       struct str path, const struct business_key *key)
 {
-	json_name(&summary->json, "business_key");
-	json_open_array(&summary->json);
+	json_put_array(&summary->json, "business_key");
 	for (size_t i = 0; i < key->count; i++) {
 		struct str part = shown_part(action, i, key->parts[i], path, summary->path);
 
@@ -181,8 +180,7 @@ int summary_of(const struct action *action, struct str path, const struct json_v
 	json_writer_init(&summary.json, &out);
 	json_open_object(&summary.json);
 	json_put_text(&summary.json, "text", text);
-	json_name(&summary.json, "fields");
-	json_open_object(&summary.json);
+	json_put_object(&summary.json, "fields");
 	if (command) {
 		add_fields(&summary, action, command, true);
 		add_business_key(&summary, action, command);

@@ -25,7 +25,7 @@ static bool allow_listed_origin(struct mcp_http *http, struct str origin)
 {
 	const struct text_list *origins = &http->generation->settings->mcp.origins;
 	struct str wanted =
-		headers_value(&http->exchange->request, STR("Access-Control-Request-Headers"));
+		http_request_value(&http->exchange->request, STR("Access-Control-Request-Headers"));
 
 	for (size_t i = 0; i < origins->count; i++) {
 		if (!str_equal_nocase(origins->texts[i], origin))
@@ -48,7 +48,7 @@ bool mcp_http_check_origin(struct mcp_http *http)
 {
 	const struct http_request *request = &http->exchange->request;
 	size_t count = http_field_count(request->fields, request->field_count, STR("Origin"));
-	struct str origin = headers_value(request, STR("Origin"));
+	struct str origin = http_request_value(request, STR("Origin"));
 	const char *why = NULL;
 
 	if (count > 1 ||
@@ -90,12 +90,9 @@ void mcp_http_send_metadata(struct mcp_http *http)
 
 	while (path.len && path.at[path.len - 1] == '/')
 		path.len--;
-	buf_init(&out, TEXT_MAX);
-	json_writer_init(&json, &out);
-	json_open_object(&json);
+	json_begin_object(&json, &out, TEXT_MAX);
 	json_pair(&json, "resource", public_url(http, path.len ? path : STR(MCP_PATH)));
-	json_name(&json, "authorization_servers");
-	json_open_array(&json);
+	json_put_array(&json, "authorization_servers");
 	json_string(&json, settings->accounts.jwt.issuer);
 	json_close_array(&json);
 	json_name(&json, "bearer_methods_supported");

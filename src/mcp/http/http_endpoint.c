@@ -65,7 +65,7 @@ static bool is_legacy_version(struct str version)
 /* Returns an error, or nothing. */
 static struct str read_message(struct mcp_http *http, struct editor *editor)
 {
-	struct str version = headers_value(&http->exchange->request, STR(MCP_HEADER_VERSION));
+	struct str version = http_request_value(&http->exchange->request, STR(MCP_HEADER_VERSION));
 	const struct buf *body = &http->exchange->collecting;
 	const char *why;
 	int code = mcp_message_read(editor, mcp_flatten(body->at, body->len), &http->message, &why);
@@ -170,12 +170,13 @@ static void route_method(struct mcp_http *http)
 {
 	const struct http_request *request = &http->exchange->request;
 	bool is_get = http->server.len && str_equal(request->method, STR("GET"));
-	struct str version = headers_value(request, STR(MCP_HEADER_VERSION));
+	struct str version = http_request_value(request, STR(MCP_HEADER_VERSION));
 
-	http->session_id = headers_value(request, STR(MCP_HEADER_SESSION));
+	http->session_id = http_request_value(request, STR(MCP_HEADER_SESSION));
 	http->accepts_events = mcp_http_accepts_events(request);
 	if (str_equal(request->method, STR("POST"))) {
-		if (is_media_type(headers_value(request, STR("Content-Type")), "application/json"))
+		if (is_media_type(http_request_value(request, STR("Content-Type")),
+				  "application/json"))
 			collect(http);
 		else
 			mcp_http_reject(http, 415, RPC_INVALID_REQUEST,

@@ -70,8 +70,10 @@ void mcp_http_attach(struct mcp_http *http, struct mcp_call *call)
 	call->http = http;
 	call->began_us = http->exchange->began_us;
 	editor->has_failed |= !mcp_caller_copy(&http->caller, &editor->mem, &call->caller);
-	call->header_task = editor_copy(editor, headers_value(request, STR("Counterfoil-Task")));
-	call->header_step = editor_copy(editor, headers_value(request, STR("Counterfoil-Step")));
+	call->header_task =
+		editor_copy(editor, http_request_value(request, STR("Counterfoil-Task")));
+	call->header_step =
+		editor_copy(editor, http_request_value(request, STR("Counterfoil-Step")));
 	call->header_attempt = editor_copy(editor, http->exchange->job.attempt);
 	call->param_headers = mcp_http_lines(http, editor, STR(MCP_HEADER_PARAM));
 	call->credential_lines = credential_lines(http, editor);

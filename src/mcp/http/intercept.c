@@ -49,7 +49,7 @@ struct arrival {
 
 static struct str header(const struct arrival *it, const char *name)
 {
-	return headers_value(&it->exchange->request, str_from(name));
+	return http_request_value(&it->exchange->request, str_from(name));
 }
 
 /* Another path of the same host may lead to the same tools, as the older transport's does. */

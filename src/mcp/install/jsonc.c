@@ -11,7 +11,12 @@ static int skip_space(struct document *document)
 	while (document_sees(document, " \t\r\n/")) {
 		struct str rest = document_rest(document);
 
-		if (document_accept(document, "//")) {
+		if (rest.at[0] != '/') {
+			do
+				document->at++;
+			while (document->at < document->text.len &&
+			       document->text.at[document->at] == ' ');
+		} else if (document_accept(document, "//")) {
 			while (document_rest(document).len && !document_sees(document, "\r\n"))
 				document->at++;
 		} else if (str_starts_with(rest, STR("/*"))) {
@@ -20,10 +25,8 @@ static int skip_space(struct document *document)
 			if (!end)
 				return document_invalid(document, "this comment is not closed");
 			document->at += (size_t)(end - rest.at) + 2;
-		} else if (rest.at[0] == '/') {
-			break;
 		} else {
-			document->at++;
+			break;
 		}
 	}
 	return 0;

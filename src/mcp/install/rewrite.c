@@ -48,8 +48,7 @@ static void derive_name(struct str key, char out[MCP_NAME_MAX + 1])
 	}
 	if (len && out[len - 1] != '-')
 		out[len++] = '-';
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, key);
+	hasher = hasher_of(key);
 	hasher_end(&hasher, &digest);
 	hex_write(digest.bytes, NAME_DIGEST_BYTES, out + len);
 }

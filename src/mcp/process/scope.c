@@ -293,8 +293,7 @@ void mcp_scope_identify(char *const *command, struct attach_hello *hello)
 		snprintf(directory, PATH_MAX, "%ju:%ju", (uintmax_t)status.st_dev,
 			 (uintmax_t)status.st_ino);
 	}
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, str_from(directory));
+	hasher = hasher_of(str_from(directory));
 	if (project[0] == '/' && realpath(project, named))
 		memcpy(project, named, strlen(named) + 1);
 	if (project[0] && strcmp(project, directory) != 0)

@@ -10,11 +10,9 @@ enum { DIGEST_BYTES = 4 };
 void confirm_name_derive(char name[CONFIRM_NAME_SIZE], struct str text)
 {
 	char digest[2 * DIGEST_BYTES + 1] = "";
-	struct hasher hasher;
+	struct hasher hasher = hasher_of(str_from(name));
 	struct hash hash;
 
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, str_from(name));
 	hasher_add_part(&hasher, text);
 	hasher_end(&hasher, &hash);
 	hex_write(hash.bytes, DIGEST_BYTES, digest);

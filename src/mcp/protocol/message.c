@@ -136,18 +136,10 @@ struct str mcp_id_key(struct editor *editor, struct str id)
 	return json_canonical_str(value, &editor->mem, &key) == 0 ? key : STR("");
 }
 
-static bool is_printable(struct str text)
-{
-	for (size_t i = 0; i < text.len; i++) {
-		if ((unsigned char)text.at[i] < ' ' || (unsigned char)text.at[i] > '~')
-			return false;
-	}
-	return true;
-}
-
 static bool is_variant(struct str text, struct str of)
 {
-	return !is_printable(text) || (str_equal_nocase(text, of) && !str_equal(text, of));
+	return !str_is_within(text, ' ', '~') ||
+	       (str_equal_nocase(text, of) && !str_equal(text, of));
 }
 
 /* Go's JSON decoder, for one, matches member names by Unicode case folding. */

@@ -57,8 +57,7 @@ static int64_t digest_url(const struct settings *settings, struct exchange *exch
 	if (query.len && carriers_identify(settings, exchange, &caller) == 0 &&
 	    caller.evidence.is_in_query)
 		query = caller.evidence.query;
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, host);
+	hasher = hasher_of(host);
 	hasher_add_part(&hasher, url->authority);
 	hasher_add_part(&hasher, query);
 	hasher_add(&hasher, url->base_path.at, url->base_path.len);

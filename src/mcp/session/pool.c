@@ -18,12 +18,6 @@ enum {
 	PROTECTED_MS = 60000, /* after its last use, no other account can displace a session */
 };
 
-static bool copy_text(struct str *text, struct arena *mem)
-{
-	*text = arena_str(mem, *text);
-	return text->at != NULL;
-}
-
 bool mcp_caller_copy(const struct caller *caller, struct arena *mem, struct caller *out)
 {
 	*out = *caller;
@@ -34,11 +28,11 @@ bool mcp_caller_copy(const struct caller *caller, struct arena *mem, struct call
 		return false;
 	for (size_t i = 0; i < caller->action_count; i++) {
 		out->actions[i] = caller->actions[i];
-		if (!copy_text(&out->actions[i], mem))
+		if (!arena_keep(mem, &out->actions[i]))
 			return false;
 	}
-	return copy_text(&out->account, mem) && copy_text(&out->agent, mem) &&
-	       copy_text(&out->credential, mem) && copy_text(&out->task, mem);
+	return arena_keep(mem, &out->account) && arena_keep(mem, &out->agent) &&
+	       arena_keep(mem, &out->credential) && arena_keep(mem, &out->task);
 }
 
 static struct hash digest_of(const struct worker *worker, const struct settings_mcp_server *server)

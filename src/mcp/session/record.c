@@ -52,8 +52,7 @@ static void hash_content(struct mcp_call *call, struct recorded_write *write)
 	struct hasher hasher;
 
 	editor_init(&scratch);
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, call->caller.account);
+	hasher = hasher_of(call->caller.account);
 	hasher_add_part(&hasher, write->path);
 	hasher_add_part(&hasher, key_is_uuid(key) || key_is_hex(key) ? STR("") : key);
 	hasher_add_number(&hasher, (uint64_t)(call->envelope ? call->envelope->tenant

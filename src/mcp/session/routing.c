@@ -128,6 +128,8 @@ static void relay_progress(struct mcp_session *session, struct editor *editor,
 	struct mcp_rpc *rpc =
 		mcp_rpc_find_progress(session, editor, SPAN_AT(message->params, "progressToken"));
 
+	if (rpc)
+		mcp_rpc_await_stop(rpc);
 	if (rpc && rpc->is_write)
 		mcp_waiters_send_progress(rpc, message->text);
 	else if (rpc && rpc->call)

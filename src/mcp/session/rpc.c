@@ -2,6 +2,30 @@
 #include "gate/tap.h"
 #include "mcp/session/intercepted.h"
 
+/*
+ * A server need not answer a cancelled call. One that ignores the cancellation gets this long, and
+ * then until a retry waits, so that its result is not given up for nothing.
+ */
+enum { STOP_MS = 20 * 1000, STOP_AGAIN_MS = 500 };
+
+#define STOPPED "The user stopped the call while it ran."
+
+static void on_stop(struct loop_timer *timer)
+{
+	struct mcp_rpc *rpc = list_entry(timer, struct mcp_rpc, stop);
+
+	if (mcp_rpc_is_awaited(rpc))
+		mcp_rpc_fail(rpc, SENDING_UNCLEAR, STOPPED);
+	else
+		loop_timer_start(rpc->session->loop, timer, STOP_AGAIN_MS);
+}
+
+void mcp_rpc_await_stop(struct mcp_rpc *rpc)
+{
+	if (rpc->is_stopped && rpc->ticket.has_left)
+		loop_timer_start(rpc->session->loop, &rpc->stop, STOP_MS);
+}
+
 static void on_timeout(struct loop_timer *timer)
 {
 	struct mcp_rpc *rpc = list_entry(timer, struct mcp_rpc, timeout);
@@ -11,7 +35,7 @@ static void on_timeout(struct loop_timer *timer)
 	if (rpc->fetch && mcp_remote_excuse_timeout(rpc->fetch))
 		return;
 	if (rpc->is_stopped) {
-		mcp_rpc_fail(rpc, SENDING_UNCLEAR, "The user stopped the call while it ran.");
+		mcp_rpc_fail(rpc, SENDING_UNCLEAR, STOPPED);
 		return;
 	}
 	rpc->session->is_silent = true;
@@ -65,6 +89,7 @@ void mcp_rpc_begin(struct mcp_session *session, struct mcp_rpc *rpc, int64_t tim
 	list_append(&session->rpcs, &rpc->link);
 	enclose(session, rpc);
 	loop_timer_init(&rpc->timeout, on_timeout);
+	loop_timer_init(&rpc->stop, on_stop);
 	loop_timer_init(&rpc->question, mcp_waiters_hold);
 	rpc->progress_token = 0;
 	if (timeout_ms)
@@ -151,6 +176,7 @@ void mcp_rpc_drop(struct mcp_rpc *rpc)
 		buf_fini(&rpc->enclosing.arguments);
 	}
 	loop_timer_cancel(&rpc->timeout);
+	loop_timer_cancel(&rpc->stop);
 	loop_timer_cancel(&rpc->question);
 	buf_fini(&rpc->held);
 	mcp_envelope_drop(rpc->envelope);

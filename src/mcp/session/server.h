@@ -55,6 +55,7 @@ struct mcp_rpc {
 	struct str question_key;	 /* the id of that request, at an intercepted server */
 	struct enclosing_call enclosing; /* of a tool call whose server is intercepted */
 	bool is_stopped;		 /* by the user */
+	struct loop_timer stop;		 /* runs once the server has been told that */
 	void *tapped;			 /* set by a drill's tap, which then gets the response */
 	bool is_delayed;		 /* that tap has taken over `timeout` and `held` */
 };
@@ -63,6 +64,8 @@ struct mcp_rpc {
 void mcp_rpc_begin(struct mcp_session *session, struct mcp_rpc *rpc, int64_t timeout_ms);
 /* Gives the request rpc->id, unless rpc->id_key was changed to its own. */
 void mcp_rpc_write(struct mcp_rpc *rpc, struct str line);
+/* The server knows that the user stopped it. Each call postpones its end. */
+void mcp_rpc_await_stop(struct mcp_rpc *rpc);
 void mcp_rpc_finish(struct mcp_rpc *rpc, enum sending sending, const struct mcp_message *response);
 void mcp_rpc_fail(struct mcp_rpc *rpc, enum sending sending, const char *failure);
 /* bridge.c: fails the request if its remote server never ran it. Else it may edit `response`. */

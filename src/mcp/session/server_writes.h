@@ -4,6 +4,9 @@
 
 #include "mcp/session/session.h"
 
+/* Once a claimed call has begun at its server: notes which unknown calls it repeats. */
+void mcp_server_writes_begin(struct mcp_call *write);
+
 /* Will its caller read that such a write of this very call is unknown? */
 bool mcp_server_writes_tell(const struct mcp_call *call);
 

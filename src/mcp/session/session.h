@@ -248,6 +248,7 @@ void mcp_continuation_meet(struct mcp_call *call);
  */
 bool mcp_call_is_for(const struct mcp_call *call, const struct mcp_rpc *rpc);
 bool mcp_call_awaits(const struct mcp_call *call, const struct mcp_rpc *rpc);
+bool mcp_rpc_is_awaited(const struct mcp_rpc *rpc);
 /* Sends a progress notification to the call's client, under `token`. */
 void mcp_call_send_progress(struct mcp_call *call, struct str notification, struct str token);
 void mcp_waiters_send_progress(const struct mcp_rpc *rpc, struct str notification);

@@ -104,12 +104,9 @@ struct str mcp_write_summary(struct editor *editor, struct str arguments)
 	struct buf out;
 
 	editor_init(&summary.scratch);
-	buf_init(&out, SUMMARY_MAX);
-	json_writer_init(&summary.json, &out);
-	json_open_object(&summary.json);
+	json_begin_object(&summary.json, &out, SUMMARY_MAX);
 	json_put_text(&summary.json, "text", STR(""));
-	json_name(&summary.json, "fields");
-	json_open_object(&summary.json);
+	json_put_object(&summary.json, "fields");
 	add_members(&summary, STR(""), arguments, 0);
 	json_close_object(&summary.json);
 	json_close_object(&summary.json);

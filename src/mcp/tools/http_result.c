@@ -81,11 +81,8 @@ struct str mcp_http_result(struct editor *editor, const struct generation *gener
 	shown.headers =
 		mcp_mask(editor, generation, origin->upstream, shown.headers, MASK_ANYWHERE);
 	shown.body = mcp_mask(editor, generation, origin->upstream, shown.body, MASK_ANYWHERE);
-	buf_init(&out, MCP_MESSAGE_MAX);
-	json_writer_init(&json, &out);
-	json_open_object(&json);
-	json_name(&json, "status");
-	json_integer(&json, shown.status);
+	json_begin_object(&json, &out, MCP_MESSAGE_MAX);
+	json_put_integer(&json, "status", shown.status);
 	json_name(&json, "headers");
 	json_raw(&json, headers_of(editor, shown.headers));
 	write_body(editor, &json, &shown);

@@ -197,11 +197,8 @@ struct str mcp_tools_list(struct mcp_call *call)
 
 	if (mcp_tools_check_caller(call))
 		return STR("{\"tools\":[]}");
-	buf_init(&out, MCP_MESSAGE_MAX);
-	json_writer_init(&json, &out);
-	json_open_object(&json);
-	json_name(&json, "tools");
-	json_open_array(&json);
+	json_begin_object(&json, &out, MCP_MESSAGE_MAX);
+	json_put_array(&json, "tools");
 	for (size_t i = 0; i < settings->action_count; i++) {
 		if (is_offered(call, &settings->actions[i]) &&
 		    account_list_allows(

@@ -124,14 +124,15 @@ static bool refuse_if_held(struct mcp_call *call, struct str key)
 {
 	const struct mcp_request *request = call->own;
 	const struct http_request *head = &request->head;
-	const struct held_request held = {&request->policy,
-					  key,
-					  {.method = head->method,
-					   .path = head->parts.path,
-					   .query = head->parts.query,
-					   .has_query = head->parts.has_query,
-					   .content_type = headers_value(head, STR("Content-Type")),
-					   .body = request->body.len ? request->body : STR("")}};
+	const struct held_request held = {
+		&request->policy,
+		key,
+		{.method = head->method,
+		 .path = head->parts.path,
+		 .query = head->parts.query,
+		 .has_query = head->parts.has_query,
+		 .content_type = http_request_value(head, STR("Content-Type")),
+		 .body = request->body.len ? request->body : STR("")}};
 	const struct hold_refusal refusal =
 		holds_check(call->session->hub->worker->gate, &held, &call->request_mem);
 

@@ -70,7 +70,7 @@ static const char *write_path(struct builder *b, const struct action *action)
 					       : mcp_id_key(b->editor, value);
 		if (!value.len)
 			return complain(b, "The argument", name, "must be a non-empty string.");
-		tool_call_encode(&b->head, value);
+		text_append_encoded(&b->head, value);
 	}
 	return NULL;
 }

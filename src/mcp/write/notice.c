@@ -16,7 +16,8 @@
 #define DISCARDED                                                                                  \
 	" This call differs in %.*s, and those values were discarded. If they matter, tell the "   \
 	"user."
-#define SECOND_WRITE " Call again only if a second write is wanted. That call may be refused once."
+#define SECOND_WRITE                                                                               \
+	" Call again only if a second write is wanted. The next call may be refused once."
 
 enum { TEXT_MAX = MCP_MESSAGE_MAX };
 
@@ -81,8 +82,6 @@ static void write_consequences(struct buf *out, const struct request *request)
 {
 	const struct rule_unique *unique = &request->policy.action->unique;
 
-	if (request->command.operation.is_asked)
-		buf_printf(out, " The earlier call was approved and sent.");
 	if (request->decided.tolerated.len)
 		buf_printf(out, DISCARDED, STR_ARG(request->decided.tolerated));
 	if (!unique->is_per_content || request->decided.is_keyed_retry)
@@ -118,7 +117,8 @@ static struct str as_error(struct mcp_call *call, struct str result, struct str 
 	buf_init(&text, TEXT_MAX);
 	buf_printf(&text, "This write was already made ");
 	write_age(&text, age_ms(call->request));
-	buf_printf(&text, ", so this call was not sent.");
+	buf_printf(&text, "%s, so this call was not sent.",
+		   call->request->command.operation.is_asked ? ", after its approval" : "");
 	write_consequences(&text, call->request);
 	buf_printf(&text, " Counterfoil reports this as an error only because the tool's output "
 			  "format has no room for this note.");
@@ -153,16 +153,20 @@ static struct str tell_model(struct mcp_call *call, struct str result, struct st
 {
 	struct editor *editor = &call->editor;
 	struct str structured = SPAN_AT(result, "structuredContent"), note, noted;
+	bool is_approved = call->request->command.operation.is_asked;
 	struct buf text;
 
 	/* What a probe found is already an error if it does not fit the schema. */
 	if (str_equal(SPAN_AT(result, "isError"), STR("true")))
 		return as_error(call, result, stored);
 	buf_init(&text, TEXT_MAX);
-	buf_printf(&text, "This call was not sent. Counterfoil returns the result of an earlier "
-			  "call, from ");
+	buf_append_str(&text, is_approved ? STR("The write was approved and made ")
+					  : STR("This call was not sent. Counterfoil returns the "
+						"result of an earlier call, from "));
 	write_age(&text, age_ms(call->request));
-	buf_printf(&text, ".");
+	buf_printf(&text, ".%s",
+		   is_approved ? " Counterfoil returns its result, and did not send it again."
+			       : "");
 	write_consequences(&text, call->request);
 	note = editor_take(editor, &text);
 	noted = add_to_structure(editor, result, note);

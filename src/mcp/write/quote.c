@@ -28,12 +28,6 @@ static bool is_upper(char c)
 	return c >= 'A' && c <= 'Z';
 }
 
-static bool is_base64(char c)
-{
-	return is_upper(c) || (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '+' ||
-	       c == '/' || c == '=' || c == '-' || c == '_';
-}
-
 /* In JSON text the line break is an escape. */
 static size_t line_break_length(struct str text)
 {
@@ -49,7 +43,7 @@ static size_t run_length(struct str text, bool *out_is_encoded)
 	bool has_upper = false;
 
 	while (at < text.len) {
-		if (is_base64(text.at[at])) {
+		if (ascii_is_word(text.at[at], "+/=-_")) {
 			has_upper |= is_upper(text.at[at]);
 			end = ++at;
 			continue;
@@ -69,7 +63,7 @@ static void append_text(struct quote *quote, struct str text)
 		bool is_encoded;
 		size_t len = run_length(text, &is_encoded);
 
-		while (!is_encoded && len < text.len && !is_base64(text.at[len]))
+		while (!is_encoded && len < text.len && !ascii_is_word(text.at[len], "+/=-_"))
 			len++;
 		append(quote, is_encoded ? STR("[encoded data omitted]") : str_of(text.at, len));
 		text = str_from_index(text, len);

@@ -6,6 +6,7 @@
 #include "gate/report/open_writes.h"
 #include "gate/report/run_history.h"
 #include "mcp/session/intercepted.h"
+#include "mcp/session/server_writes.h"
 
 static struct report_item item_of(const struct mcp_session *session, struct str tool)
 {
@@ -135,6 +136,13 @@ void mcp_report_claim(struct mcp_call *call)
 	run_report_add(call->session->run->report, &item);
 }
 
+/* Only inside a run. Does that also report the HTTP writes of the call's server? */
+static bool reports_server(const struct mcp_call *call)
+{
+	return call->rpc.enclosing.has_write &&
+	       str_equal(mcp_task_find_run(call->session)->run, call->rpc.enclosing.run);
+}
+
 /* A call that only met the operation changes its item if it learned the outcome. */
 static void report_outcome(const struct mcp_call *call, bool is_delivered)
 {
@@ -142,7 +150,13 @@ static void report_outcome(const struct mcp_call *call, bool is_delivered)
 	const struct request *request = call->request;
 	const struct request_result *result = &request->result;
 
-	if (result->outcome == OUTCOME_UNKNOWN || result->state == STATE_UNKNOWN) {
+	/* One line is enough for a write, its call and that call's repeats. */
+	if (request->forward.met_write)
+		run_report_settle(report, &request->decided.follows);
+	if (reports_server(call) && mcp_server_writes_tell(call) &&
+	    record_is_left_to_client(&request->command.operation, request->policy.action)) {
+		run_report_settle(report, &result->id);
+	} else if (result->outcome == OUTCOME_UNKNOWN || result->state == STATE_UNKNOWN) {
 		add(call, REPORT_UNKNOWN, 0);
 	} else if (request->role == AS_SENDER || operation_is_terminal(result->state)) {
 		if (run_report_settle(report, &result->id) && result->state == STATE_COMPLETED &&
@@ -160,7 +174,8 @@ static void count(const struct mcp_call *call)
 
 	if (!counters)
 		return;
-	if (relayed == 307 || relayed == 308) /* it is sent again */
+	/* It is sent again, or its server's HTTP writes are counted in its place. */
+	if (relayed == 307 || relayed == 308 || (reports_server(call) && !call->request->counted))
 		atomic_fetch_sub(&counters->writes, 1);
 	else if (relayed)
 		atomic_fetch_add(&counters->answered, 1);
@@ -189,6 +204,9 @@ void mcp_report_declared(struct mcp_call *call)
 
 	if (!report)
 		return;
+	call->request->decided.is_counted_beneath =
+		call->rpc.enclosing.met_write &&
+		(reports_server(call) || !call->rpc.enclosing.has_resent);
 	if (call->request->result.has_operation)
 		report_outcome(call, !call->is_closed || call->was_asked);
 	if (!call->has_continued && !call->was_asked) /* a round is no retry */

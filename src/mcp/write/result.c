@@ -27,9 +27,7 @@ static struct str metadata(struct mcp_call *call, const struct request_result *r
 	struct json_writer json;
 	struct buf out;
 
-	buf_init(&out, TEXT_MAX);
-	json_writer_init(&json, &out);
-	json_open_object(&json);
+	json_begin_object(&json, &out, TEXT_MAX);
 	json_pair(&json, "outcome", str_from(outcome_text(result)));
 	if (result->has_operation) {
 		json_pair(&json, "id", str_from(id));
@@ -37,17 +35,13 @@ static struct str metadata(struct mcp_call *call, const struct request_result *r
 			json_pair(&json, "token", call->request->token);
 		json_pair(&json, "state", str_from(operation_state_name(result->state)));
 	}
-	if (result->has_operation && promise_is_made(call->request)) {
-		json_name(&json, "will_send");
-		json_boolean(&json, true);
-	}
+	if (result->has_operation && promise_is_made(call->request))
+		json_put_boolean(&json, "will_send", true);
 	if (result->problem.problem) {
 		json_pair(&json, "problem", str_from(kind->slug));
-		json_name(&json, "retry");
-		json_open_object(&json);
+		json_put_object(&json, "retry");
 		json_pair(&json, "advice", str_from(advice_name(problem_advice(&result->problem))));
-		json_name(&json, "after");
-		json_integer(&json, problem_retry_after(&result->problem));
+		json_put_integer(&json, "after", problem_retry_after(&result->problem));
 		json_close_object(&json);
 	}
 	json_close_object(&json);

@@ -6,11 +6,21 @@
  */
 #include "mcp/session/server_writes.h"
 
+#include "gate/flow/declared/declared.h"
 #include "mcp/tools/tools.h"
 #include "mcp/write/notice.h"
 #include "mcp/write/quote.h"
+#include "store/logic/ledger.h"
 
 #define HELD "It stays held until the parallel calls have ended."
+
+void mcp_server_writes_begin(struct mcp_call *write)
+{
+	const struct declared_write *declared = write->request->declared;
+
+	write->rpc.enclosing.first_op = declared ? declared->claim.first_unknown : 0;
+	write->rpc.enclosing.own_op = id_op(&write->rpc.operation);
+}
 
 /* A protected tool's result is stored for the retry, so only a relayed call can be lost. */
 void mcp_server_writes_end(struct mcp_call *call)

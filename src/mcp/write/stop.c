@@ -39,15 +39,6 @@ static struct mcp_rpc *find_attempt(const struct mcp_call *call)
 	return NULL;
 }
 
-static bool is_awaited(const struct mcp_rpc *rpc)
-{
-	list_for_each_entry (struct mcp_call, call, &rpc->session->hub->writes, write_link) {
-		if (mcp_call_awaits(call, rpc))
-			return true;
-	}
-	return false;
-}
-
 void mcp_write_cancel(struct mcp_call *call, struct editor *editor,
 		      const struct mcp_message *cancellation)
 {
@@ -58,10 +49,11 @@ void mcp_write_cancel(struct mcp_call *call, struct editor *editor,
 	if (!is_user_stop(span_text(editor, SPAN_AT(cancellation->params, "reason"))))
 		return;
 	call->is_stopped = true;
-	if (!rpc || rpc->is_stopped || call->request->is_reuse || is_awaited(rpc))
+	if (!rpc || rpc->is_stopped || call->request->is_reuse || mcp_rpc_is_awaited(rpc))
 		return;
 	rpc->is_stopped = true;
 	mcp_channel_withdraw(&session->server, &rpc->ticket);
+	mcp_rpc_await_stop(rpc);
 	line = span_put(editor, cancellation->text, SPAN_PATH("params", "requestId"), rpc->id_key);
 	if (!rpc->ticket.has_left || editor->has_failed)
 		return;

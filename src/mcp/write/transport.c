@@ -4,6 +4,7 @@
 #include "core/text.h"
 #include "mcp/session/intercepted.h"
 #include "mcp/session/named.h"
+#include "mcp/session/server_writes.h"
 
 enum { ROUNDS_MAX = 100, ERROR_SCAN_MAX = 1024 };
 
@@ -18,6 +19,7 @@ static void finish(struct mcp_call *call, enum sending sending, const char *fail
 	call->state = CALL_IN_FLOW;
 	loop_timer_cancel(&call->timeout);
 	forward->failure = forward->error = failure;
+	forward->met_write = call->rpc.enclosing.met_write;
 	forward->duration_us = env_monotonic_us(forward->env) - call->sent_us;
 	if (call->rpc.retry_after_s > 0)
 		forward->retry_after_s = call->rpc.retry_after_s;
@@ -169,6 +171,7 @@ void mcp_transport_send(struct mcp_call *write, struct mcp_call *client, struct 
 		.is_stopped = client->is_stopped,
 	};
 	mcp_rpc_begin(client->session, &write->rpc, write->request->policy.timeout_ms);
+	mcp_server_writes_begin(write);
 	if (!client->is_stopped && !client->editor.has_failed)
 		mcp_rpc_write(&write->rpc, line);
 }

@@ -14,6 +14,15 @@ bool mcp_call_awaits(const struct mcp_call *call, const struct mcp_rpc *rpc)
 	return !call->is_closed && mcp_call_is_for(call, rpc);
 }
 
+bool mcp_rpc_is_awaited(const struct mcp_rpc *rpc)
+{
+	list_for_each_entry (struct mcp_call, call, &rpc->session->hub->writes, write_link) {
+		if (mcp_call_awaits(call, rpc))
+			return true;
+	}
+	return false;
+}
+
 bool mcp_call_is_for(const struct mcp_call *call, const struct mcp_rpc *rpc)
 {
 	return rpc->is_write && call->request && call->request->result.has_operation &&

@@ -73,8 +73,7 @@ static void write_hosts(struct json_writer *json, const struct settings *setting
 {
 	struct host hosts[UPSTREAM_HOSTS_PER_ENTRY];
 
-	json_name(json, "hosts");
-	json_open_array(json);
+	json_put_array(json, "hosts");
 	for (size_t i = 0; i < settings->upstream_count; i++) {
 		const struct settings_upstream *upstream = &settings->upstreams[i];
 
@@ -92,8 +91,7 @@ static void write_tunnels(struct json_writer *json, const struct settings *setti
 {
 	struct host host;
 
-	json_name(json, "tunnel");
-	json_open_array(json);
+	json_put_array(json, "tunnel");
 	for (size_t i = 0; i < settings->proxy.tunnel.count; i++) {
 		if (tunnel_entry_read(settings->proxy.tunnel.texts[i], &host)) {
 			write_host(json, host, 443);
@@ -118,10 +116,8 @@ static void respond_setup(struct central *central, struct exchange *exchange,
 		write_tunnels(&json, gate_settings(central->gate));
 		json_pair(&json, "ca", buf_str(&pem));
 		json_put_text(&json, "task", str_from(agent->given.task));
-		if (!agent->given.task[0] && settings_need_task(gate_settings(central->gate))) {
-			json_name(&json, "needs_task");
-			json_boolean(&json, true);
-		}
+		if (!agent->given.task[0] && settings_need_task(gate_settings(central->gate)))
+			json_put_boolean(&json, "needs_task", true);
 		json_close_object(&json);
 		central_respond_json(exchange, &body);
 	} else {

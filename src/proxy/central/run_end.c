@@ -94,8 +94,7 @@ static void write_report(struct ending *it)
 		   it->is_partial, sum->requests + it->is_partial, sum->writes, sum->answered,
 		   sum->replayed, sum->failed, sum->unapproved, sum->stopped);
 	json_writer_init(&json, &it->body);
-	json_name(&json, "version");
-	json_integer(&json, 2);
+	json_put_integer(&json, "version", 2);
 	json_name(&json, "replays");
 	remote_report_json(&json, &it->tally.report, &shown, true, REPORT_LINES_MAX);
 	json_name(&json, "attention");

@@ -37,32 +37,74 @@ void roots_export_perl(void)
 		setenv("PERL_LWP_SSL_CA_FILE", file, 0);
 }
 
+/* Base64 has no dashes, so memchr() skips each certificate at once. */
 static const char *find(struct str text, struct str wanted)
 {
-	return text.len ? memmem(text.at, text.len, wanted.at, wanted.len) : NULL;
+	size_t dash = str_find(wanted, '-');
+
+	for (size_t at = dash; at < text.len; at++) {
+		at += str_find(str_from_index(text, at), '-');
+		if (str_starts_with(str_from_index(text, at - dash), wanted))
+			return text.at + at - dash;
+	}
+	return NULL;
 }
 
-/* Takes CERTIFICATE and TRUSTED CERTIFICATE blocks that no earlier file added to `out`. */
-static void add_blocks(struct str text, struct buf *out)
+/* Cuts off the next CERTIFICATE or TRUSTED CERTIFICATE block. */
+static bool next_block(struct str *text, struct str *out_block)
 {
 	const struct str begin = STR("-----BEGIN "), label = STR("CERTIFICATE-----");
-	const size_t earlier = out->len;
 	const char *start;
 
-	while ((start = find(text, begin))) {
-		struct str rest = str_from_index(text, (size_t)(start - text.at));
+	while ((start = find(*text, begin))) {
+		struct str rest = str_from_index(*text, (size_t)(start - text->at));
 		const char *first = find(str_of(rest.at, str_find(rest, '\n')), label), *last;
 
-		text = str_from_index(rest,
-				      first ? (size_t)(first - start) + label.len : begin.len);
-		last = first ? find(text, label) : NULL;
+		*text = str_from_index(rest,
+				       first ? (size_t)(first - start) + label.len : begin.len);
+		last = first ? find(*text, label) : NULL;
 		if (!last)
 			continue;
-		rest.len = (size_t)(last - start) + label.len;
-		text = str_from_index(text, (size_t)(last - text.at));
-		if (find(str_from_index(rest, 1), begin) || find(str_of(out->at, earlier), rest))
+		*out_block = str_of(start, (size_t)(last - start) + label.len);
+		*text = str_from_index(*text, (size_t)(last - text->at));
+		if (!find(str_from_index(*out_block, 1), begin))
+			return true;
+	}
+	return false;
+}
+
+/* Where the blocks of `out` are. Few have the same length, so few must be compared. */
+struct block_list {
+	size_t count;
+	struct {
+		uint32_t at, len;
+	} blocks[DIRECTORY_FILES_MAX];
+};
+
+static void list_block(struct block_list *list, size_t at, size_t len)
+{
+	if (list->count == DIRECTORY_FILES_MAX)
+		return;
+	list->blocks[list->count].at = (uint32_t)at;
+	list->blocks[list->count++].len = (uint32_t)len;
+}
+
+/* Takes the blocks that no earlier file added to `out`. */
+static void add_blocks(struct str text, struct block_list *list, struct buf *out)
+{
+	const size_t earlier = list->count;
+	struct str block;
+
+	while (next_block(&text, &block)) {
+		size_t i = 0;
+
+		while (i < earlier &&
+		       !str_equal(block, str_of(out->at + list->blocks[i].at, list->blocks[i].len)))
+			i++;
+		if (i < earlier)
 			continue;
-		buf_append_str(out, rest);
+		if (buf_append_str(out, block) == 0)
+			list_block(list, out->len - block.len, block.len);
 		buf_append_byte(out, '\n');
 	}
 }
@@ -88,42 +130,77 @@ bool roots_read_file(int directory, const char *path, struct buf *out)
 	return len > 0;
 }
 
-static void add_file(int directory, const char *path, struct buf *out)
+static void add_file(int directory, const char *path, struct block_list *list, struct buf *out)
 {
 	struct buf file;
 
 	buf_init(&file, ROOTS_MAX);
 	if (roots_read_file(directory, path, &file))
-		add_blocks(buf_str(&file), out);
+		add_blocks(buf_str(&file), list, out);
 	buf_fini(&file);
+}
+
+static void list_blocks(const struct buf *added, struct block_list *list)
+{
+	struct str rest = buf_str(added), block;
+
+	for (list->count = 0; next_block(&rest, &block);)
+		list_block(list, (size_t)(block.at - added->at), block.len);
+}
+
+/* OpenSSL finds each certificate of a directory by such a second name. */
+static bool links_to_neighbour(DIR *directory, const struct dirent *entry)
+{
+	char target[NAME_MAX + 1];
+	ssize_t len = readlinkat(dirfd(directory), entry->d_name, target, sizeof(target));
+
+	return len > 0 && !memchr(target, '/', (size_t)len);
 }
 
 void roots_add_path(const char *path, struct buf *out)
 {
-	DIR *directory = path ? opendir(path) : NULL;
 	const struct dirent *entry;
+	struct block_list list;
+	DIR *directory;
 
+	if (!path)
+		return;
+	list_blocks(out, &list);
+	directory = opendir(path);
 	if (!directory) {
-		if (path)
-			add_file(AT_FDCWD, path, out);
+		add_file(AT_FDCWD, path, &list, out);
 		return;
 	}
-	for (size_t i = 0; i < DIRECTORY_FILES_MAX && (entry = readdir(directory)); i++)
-		add_file(dirfd(directory), entry->d_name, out);
+	for (size_t i = 0; i < DIRECTORY_FILES_MAX && (entry = readdir(directory)); i++) {
+		if (!links_to_neighbour(directory, entry))
+			add_file(dirfd(directory), entry->d_name, &list, out);
+	}
 	closedir(directory);
 }
 
-/* curl ignores SSL_CERT_DIR once CURL_CA_BUNDLE is set, so its certificates go in the files. */
+/*
+ * curl ignores SSL_CERT_DIR once CURL_CA_BUNDLE is set, so its certificates go in the files.
+ * A directory has hundreds of files, so it is read only once.
+ */
 static void add_directories(struct buf *out)
 {
 	const char *list = getenv("SSL_CERT_DIR");
 	struct str rest = str_from(list ? list : ""), part;
+	static struct buf found;
+	struct block_list added;
 	char path[PATH_MAX];
 
-	while (rest.len && str_split(&rest, ':', &part)) {
-		snprintf(path, sizeof(path), "%.*s", STR_ARG(part));
-		roots_add_path(path, out);
+	if (!found.len) {
+		buf_fini(&found);
+		buf_init(&found, ROOTS_MAX);
+		while (rest.len && str_split(&rest, ':', &part)) {
+			snprintf(path, sizeof(path), "%.*s", STR_ARG(part));
+			roots_add_path(path, &found);
+		}
 	}
+	list_blocks(out, &added);
+	add_blocks(buf_str(&found), &added, out);
+	out->is_spoiled |= found.is_spoiled;
 }
 
 void roots_add_usual(struct buf *out)

@@ -1,6 +1,6 @@
 /*
  * What gateways on one PostgreSQL database share besides operations: the vault, the audit log and a
- * leader. See docs/internals/postgres.md.
+ * leader. See docs/internals/storage.md.
  *
  * The data directory holds only copies, which a gateway rebuilds from the database. It is tied to
  * one database, so that a wrong URL cannot silently start over with no idempotency keys.

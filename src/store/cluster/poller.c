@@ -1,24 +1,18 @@
 /* A periodic thread with a job queue (see poller.h). */
 #include "store/cluster/poller.h"
 
+#include "base/env.h"
 #include "base/err.h"
 
 #include <stdatomic.h>
 #include <time.h>
 
-enum { NS_PER_MS = 1000000, NS_PER_S = 1000000000 };
-
 /* False: stop. */
 static bool pause_for(struct poller *poller, int ms)
 {
-	struct timespec until;
+	const struct timespec until = time_in_us(CLOCK_MONOTONIC, INT64_C(1000) * ms);
 	bool is_stopping;
-	int64_t ns;
 
-	clock_gettime(CLOCK_MONOTONIC, &until);
-	ns = until.tv_nsec + (int64_t)ms * NS_PER_MS;
-	until.tv_sec += ns / NS_PER_S;
-	until.tv_nsec = ns % NS_PER_S;
 	pthread_mutex_lock(&poller->lock);
 	while (!poller->is_stopping && list_is_empty(&poller->jobs))
 		if (pthread_cond_timedwait(&poller->wake, &poller->lock, &until) != 0)
@@ -40,14 +34,9 @@ static void *run(void *argument)
 
 int poller_start(struct poller *poller)
 {
-	pthread_condattr_t clock;
-
 	list_init(&poller->jobs);
 	pthread_mutex_init(&poller->lock, NULL);
-	pthread_condattr_init(&clock);
-	pthread_condattr_setclock(&clock, CLOCK_MONOTONIC);
-	pthread_cond_init(&poller->wake, &clock);
-	pthread_condattr_destroy(&clock);
+	cond_init_monotonic(&poller->wake);
 	poller->is_started = pthread_create(&poller->thread, NULL, run, poller) == 0;
 	return poller->is_started ? 0 : fail(FAIL_MEMORY);
 }

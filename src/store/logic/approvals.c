@@ -7,6 +7,7 @@
 #include "store/logic/approvals.h"
 
 #include "base/err.h"
+#include "core/text.h"
 #include "store/logic/rules.h"
 #include "json/json.h"
 
@@ -93,8 +94,7 @@ static void tell_answer(struct json_writer *json, const struct store_command *an
 	json_pair(json, "account", consent->account);
 	json_pair(json, "role", consent->role ? str_from(role_name(consent->role)) : STR(""));
 	json_pair(json, "verdict", answer->kind == STORE_DENY ? STR("denied") : STR("approved"));
-	json_name(json, "at_ms");
-	json_integer(json, now_ms);
+	json_put_integer(json, "at_ms", now_ms);
 	json_pair(json, "why", consent->why);
 	json_close_object(json);
 }
@@ -103,7 +103,7 @@ static void tell_answer(struct json_writer *json, const struct store_command *an
 static int add_answer(struct str *answers, const struct store_command *answer, int64_t now_ms,
 		      struct arena *mem)
 {
-	struct str before = *answers, text = {0};
+	struct str before = *answers, text;
 	struct json_writer json;
 	struct buf out;
 
@@ -115,9 +115,7 @@ static int add_answer(struct str *answers, const struct store_command *answer, i
 	json_writer_init(&json, &out);
 	tell_answer(&json, answer, now_ms);
 	(void)buf_append_byte(&out, ']');
-	if (!out.is_spoiled)
-		text = arena_str(mem, buf_str(&out));
-	buf_fini(&out);
+	text = text_take(&out, mem);
 	if (!text.at)
 		return FAIL_MEMORY;
 	*answers = text;

@@ -31,7 +31,6 @@
 #include "audit/format/summary_commitment.h"
 #include "base/err.h"
 #include "core/path_mask.h"
-#include "store/protection.h"
 #include "json/json.h"
 
 enum { UNCUT = SIZE_MAX };
@@ -106,8 +105,7 @@ static void tell_number(struct teller *teller, const char *name, int64_t number)
 {
 	if (!number)
 		return;
-	json_name(&teller->json, name);
-	json_integer(&teller->json, number);
+	json_put_integer(&teller->json, name, number);
 }
 
 static void tell_hash(struct teller *teller, const char *name, const struct hash *hash)
@@ -120,8 +118,7 @@ static void tell_hash(struct teller *teller, const char *name, const struct hash
 
 static void tell_events(struct teller *teller, const struct ledger_said *said)
 {
-	json_name(&teller->json, "events");
-	json_open_array(&teller->json);
+	json_put_array(&teller->json, "events");
 	for (size_t i = 0; i < AUDIT_EVENTS && said->events[i]; i++)
 		json_text(&teller->json, said->events[i]);
 	json_close_array(&teller->json);
@@ -221,17 +218,14 @@ static void tell_duplicates(struct json_writer *json, const struct store_repeats
 {
 	char id[OPERATION_ID_TEXT + 1];
 
-	json_name(json, "executed_twice");
-	json_open_array(json);
+	json_put_array(json, "executed_twice");
 	for (size_t i = 0; i < repeats->duplicate_count; i++) {
 		operation_id_write(&repeats->duplicates[i], id);
 		json_text(json, id);
 	}
 	json_close_array(json);
-	if (repeats->spans_accounts) {
-		json_name(json, "credential_differs");
-		json_boolean(json, true);
-	}
+	if (repeats->spans_accounts)
+		json_put_boolean(json, "credential_differs", true);
 }
 
 static void tell_change(struct teller *teller, const struct ledger_said *said)
@@ -283,10 +277,8 @@ static void tell_all(const struct ledger_said *said, size_t cut, struct buf *out
 		tell_administration(&teller, said->administration);
 	else
 		tell_change(&teller, said);
-	if (cut != UNCUT) {
-		json_name(&teller.json, "cut");
-		json_boolean(&teller.json, true);
-	}
+	if (cut != UNCUT)
+		json_put_boolean(&teller.json, "cut", true);
 	json_close_object(&teller.json);
 }
 
@@ -294,8 +286,6 @@ int ledger_say(struct ledger *ledger, const struct ledger_said *said)
 {
 	struct buf *text = ledger->audit_text;
 
-	if (!store_is_protected())
-		return 0;
 	tell_all(said, UNCUT, text);
 	if (text->is_spoiled)
 		tell_all(said, CUT_TEXT, text);

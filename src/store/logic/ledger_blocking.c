@@ -44,6 +44,12 @@ bool record_is_in_call(const struct store_operation *record)
 	       record->origin.flags & BLOCKING_IN_CALL;
 }
 
+bool record_is_counted_beneath(const struct store_operation *record)
+{
+	return blocking_of(record).kind < BLOCKING_WINDOW &&
+	       record->origin.flags & BLOCKING_BENEATH;
+}
+
 bool record_is_superseded(const struct store_operation *record)
 {
 	return record->state == STATE_UNKNOWN && blocking_of(record).kind < BLOCKING_WINDOW &&

@@ -152,6 +152,7 @@ static int send_declared(struct ledger *ledger, struct store_command *command,
 		r = r == 0 ? superseded_link(ledger, command) : r;
 		r = r == 0 ? unfinished_supersede(ledger, command) : r;
 	}
+	r = r == 0 ? superseded_find_first(ledger, command) : r;
 	return r == 0 ? declared_keys_note(ledger, command, command->record) : r;
 }
 

@@ -562,6 +562,8 @@ int ledger_follow(struct ledger *ledger, const struct ledger_rule *rule,
 		r = ledger_follow_approval(ledger, step);
 	if (r == 0 && rule->flags & RULE_LOCK)
 		r = follow_lock(ledger, rule, step, &command->makes_due);
+	if (r == 0 && command->kind == STORE_SETTLE && command->move.met_write)
+		r = superseded_mark_beneath(ledger, step->op);
 	if (r == 0 && rule->flags & RULE_HAS_HOLD && step->next == STATE_COMPLETED)
 		r = superseded_mark(ledger, step->op);
 	return r;

@@ -3,6 +3,7 @@
 
 #include "base/err.h"
 #include "core/rules/tool_call.h"
+#include "core/text.h"
 #include "store/logic/ledger.h"
 #include "store/postgres/connection.h"
 
@@ -62,7 +63,7 @@ static int open_database(const char *directory, sqlite3 **out)
 	snprintf(log, sizeof(log), "%s/counterfoil.db-wal", directory);
 	buf_init(&uri, (size_t)4 * PATH_MAX);
 	buf_printf(&uri, "file:");
-	tool_call_encode(&uri, str_from(directory));
+	text_append_encoded(&uri, str_from(directory));
 	buf_printf(&uri, "/counterfoil.db?immutable=%d%c", access(log, F_OK) != 0, 0);
 	rc = uri.is_spoiled ? SQLITE_NOMEM
 			    : sqlite3_open_v2(uri.at, out, SQLITE_OPEN_READONLY | SQLITE_OPEN_URI,

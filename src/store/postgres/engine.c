@@ -12,7 +12,6 @@
 
 #include "store/logic/pending/caps.h"
 #include "store/postgres/intake.h"
-#include "store/protection.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -355,7 +354,7 @@ static int initialize(struct pg_ledger *pg, const struct pg_options *options, co
 		.env = env,
 		.log = log,
 		.owner = owner->id,
-		.vault = store_is_protected() ? options->vault : NULL,
+		.vault = options->vault,
 		.audit_text = &pg->audit_text,
 	};
 	pg->writer.engine = &pg->base.engine;

@@ -1,4 +1,4 @@
-/* The store on a PostgreSQL database that several gateways share: docs/internals/postgres.md. */
+/* The store on a PostgreSQL database that several gateways share: docs/internals/storage.md. */
 #ifndef STORE_POSTGRES_POSTGRES_H
 #define STORE_POSTGRES_POSTGRES_H
 

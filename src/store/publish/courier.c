@@ -8,6 +8,7 @@
 
 #include "audit/format/witness.h"
 #include "audit/publish/publisher.h"
+#include "base/env.h"
 #include "base/err.h"
 
 #include <errno.h>
@@ -73,16 +74,12 @@ static int copy_order(struct courier *courier, const struct courier_order *order
 int courier_open(const struct courier_order *order, struct courier **out_courier)
 {
 	struct courier *courier = calloc(1, sizeof(*courier));
-	pthread_condattr_t monotonic;
 	int r;
 
 	if (!courier)
 		return fail(FAIL_MEMORY);
-	pthread_condattr_init(&monotonic);
-	pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
 	pthread_mutex_init(&courier->lock, NULL);
-	pthread_cond_init(&courier->changed, &monotonic);
-	pthread_condattr_destroy(&monotonic);
+	cond_init_monotonic(&courier->changed);
 	buf_init(&courier->given, NOTE_SIZE_MAX);
 	buf_init(&courier->checkpoint, NOTE_SIZE_MAX);
 	buf_init(&courier->request, WITNESS_REQUEST_MAX);

@@ -369,7 +369,7 @@ static int rule_insert(struct ledger *ledger, int64_t op, const struct ledger_ru
 {
 	struct running *slot = running_slot(ledger, op, op);
 
-	if (slot && rule->flags & RULE_DECLARED && !rule->probe.bytes.len) {
+	if (slot && !rule->probe.bytes.len) {
 		slot->rule = *rule;
 		slot->rule.probe.bytes = STR("");
 	}

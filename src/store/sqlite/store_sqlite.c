@@ -15,7 +15,6 @@
 
 #include "base/err.h"
 #include "store/directory.h"
-#include "store/protection.h"
 #include "store/sqlite/row_queue.h"
 #include "store/sqlite/search.h"
 #include "store/sqlite/search_values.h"
@@ -38,6 +37,7 @@ enum {
 static bool engine_look(struct engine *engine, struct store_command *command);
 static int engine_begin(struct engine *engine);
 static int engine_apply(struct engine *engine, struct store_command *command);
+static void engine_flush(struct engine *engine);
 static int engine_commit(struct engine *engine);
 static void engine_rollback(struct engine *engine);
 static void engine_tidy(struct engine *engine);
@@ -50,6 +50,7 @@ static const struct engine_kind sqlite_kind = {
 	.look = engine_look,
 	.begin = engine_begin,
 	.apply = engine_apply,
+	.flush = engine_flush,
 	.commit = engine_commit,
 	.rollback = engine_rollback,
 	.tidy = engine_tidy,
@@ -112,7 +113,7 @@ int store_open_sqlite(const char *path, const struct store_options *options, con
 		return fail(FAIL_MEMORY);
 	}
 	options = options ? options : &none;
-	ledger->base.vault = store_is_protected() ? options->vault : NULL;
+	ledger->base.vault = options->vault;
 	r = store_lock_directory(path, &ledger->lock_fd, why, why_size);
 	if (r == 0)
 		r = store_owner_take(path, &ledger->owner, why, why_size);
@@ -319,6 +320,12 @@ static int engine_apply(struct engine *engine, struct store_command *command)
 		return r;
 	command->result = r; /* a full arena, or a limit, shows before the first change */
 	return 0;
+}
+
+static void engine_flush(struct engine *engine)
+{
+	sql_release(&ledger_of(engine)->base);
+	row_queue_write(ledger_of(engine), SQL_COMMIT);
 }
 
 /* The numbers that are true together with the batch, and its share of the index. */

@@ -124,7 +124,7 @@ STATES = {
 FOLLOWED = {
     **{f'retried-{action}': State(action, 402, 'failed', None, 'stop', then=(retry,))
        for action in ('plain', 'content', 'header')},
-    'repeated': State('brief-hold', LOST, 'unknown', 'none', 'human', then=(retry,)),
+    'repeated': State('brief-hold', LOST, 'unknown', 'none', 'stop', then=(retry,)),
 }
 
 

@@ -74,6 +74,7 @@ def test_views_agree(gate: Gate, upstream: Upstream, number: int, name: str) -> 
         (clients[2]['retry'] | {'advice': wanted.advice}, wanted.will_send)] * 3
     if wanted.state == 'unknown':
         assert {view['needs_operator'] for view in clients} == {wanted.needs_operator}
+        assert wanted.needs_operator or clients[2]['retry']['advice'] != 'human'
     if wanted.step != 'retry' and wanted.advice != 'same_key' and wanted.action != 'content':  # it sends nothing
         retry = shop.send(key=token, headers=NO_WAIT)
         assert (retry.operation, retry.get('Operation-State')) == (id, wanted.state)
@@ -101,6 +102,7 @@ def test_no_view_invites_a_repeat_of_a_later_write(gate: Gate, upstream: Upstrea
     views = [gate.get(f'/.counterfoil/operations/{first.operation}', headers=headers).json(),
              gate.get('/.counterfoil/operations', headers=headers).json()['operations'][-1]]
     assert [(view['id'], view['retry']['advice']) for view in views] == [(first.operation, wanted.advice)] * 2
+    assert not shop.is_listed(first) and not any(view.get('needs_operator') for view in views)
     text = op(gate, 'show', first.operation).stdout
     assert 'No action' not in text and ('for a duplicate' in text) == (wanted.state == 'unknown')
     assert len(shop.made) == 1

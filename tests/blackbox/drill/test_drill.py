@@ -336,15 +336,13 @@ def test_cases_are_listed():
 
 
 def test_the_guide_has_everything():
-    # Shows that the manual has every case and every key of a scenario, and no case that is none.
+    # Shows that the manual has every key of a scenario. Those of `other_write` repeat the first write's.
     guide = (ROOT / 'docs' / 'guide' / 'drill.md').read_text()
     table = (ROOT / 'src' / 'drill' / 'scenario' / 'scenario_table.c').read_text()
     keys = re.findall(r'\{\s*"([a-z_.]+)",\s*SCENARIO_', table)
     assert len(keys) > 40
-    assert [key for key in keys if f'`{key}`' not in guide] == []
-    reference = (ROOT / 'docs' / 'reference' / 'drill.md').read_text()
-    cases = reference.partition('### Scenario cases')[2].partition('### Verdicts')[0]
-    assert re.findall(r'^\| `([a-z-]+)` \| ', cases, re.M) == CASES
+    keys = [key.replace('other_write.effects', 'effects').replace('other_write', 'write') for key in keys]
+    assert [key for key in [*keys, 'other_write'] if f'`{key}`' not in guide] == []
 
 
 def test_the_first_scenario_of_the_guide(sandbox, start_gate, tmp_path):

@@ -1,4 +1,4 @@
-"""With version 2, `init` and the drill classify requests as docs/reference/drill.md says."""
+"""With version 2, `init` and the drill classify requests as docs/guide/drill.md says."""
 import json
 import re
 import shlex

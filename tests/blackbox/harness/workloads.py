@@ -2,6 +2,7 @@
 import concurrent.futures
 import contextlib
 import json
+import re
 import threading
 
 import yaml
@@ -12,9 +13,9 @@ from .ports import reserve
 from .run import Shell
 from .upstream import Upstream, answer, behaviour, created
 from .waiting import eventually
-from .walk import blocks
+from .walk import blocks, section
 
-GUIDE = (ROOT / 'docs/guide/workload-identity.md').read_text()
+GUIDE = (ROOT / 'docs/guide/callers.md').read_text()
 ROUTES = {'payroll': '/v1/payments', 'support': '/v1/tickets'}
 CONNECTIONS = 16
 WRITES_MAX = 5000
@@ -60,12 +61,15 @@ class Team:
 
 def start_proxy(directory, teams, version, jwt, cleanup):
     """With the guide's file, pointed at the teams' APIs."""
-    settings = yaml.safe_load(blocks(GUIDE, 'config')[0][1])
+    [(_, teams_file)] = blocks(GUIDE, 'config')
+    [its_start] = re.findall(r'```yaml\n(.*?)```', section(GUIDE, 'Workload identity'), re.S)
+    settings = yaml.safe_load(teams_file) | yaml.safe_load(its_start)
     settings.update(version=version, limits={'max_connections': CONNECTIONS},
                     proxy={'listen': f'127.0.0.1:{reserve()}'})
     settings['accounts']['jwt'].update(jwt)
     for team in teams:
-        settings['upstreams'][team.name].update(url=team.api.url, credential={'file': str(team.credential_file)})
+        settings['upstreams'][team.name].update(url=team.api.url, hosts=[team.host],
+                                                credential={'file': str(team.credential_file)})
     gate = Gate(directory / 'gateway', config=settings).start()
     cleanup.callback(gate.stop)
     return Proxy(gate, settings)

@@ -71,6 +71,21 @@ def test_install_counts_only_servers_with_a_rule(host: Host) -> None:
     assert '0 of 5 servers protected' in run(host, 'mcp', 'install', file).stdout
 
 
+def test_install_judges_each_entry_by_its_own_file(host: Host) -> None:
+    """Neighbouring entries share a file, change it, and name one that does not load."""
+    for name in 'mail', 'crm':
+        (host.home / f'{name}.yaml').write_text(json.dumps({
+            'version': 2, 'mcp_servers': {name: {}}, 'actions': {'send': {'tool': f'{name}/send', **UNIQUE}}}))
+    (host.home / 'broken.yaml').write_text('version: [')
+    entries = {entry: {'command': 'counterfoil', 'args': ['mcp', '--config', str(host.home / f'{file}.yaml'),
+                                                          '--name', server, '--wrap', '--', 'x']}
+               for entry, server, file in [('a', 'mail', 'mail'), ('b', 'crm', 'mail'), ('c', 'crm', 'crm'),
+                                           ('d', 'crm', 'broken'), ('e', 'mail', 'mail')]}
+    said = run(host, 'mcp', 'install', write_entries(host, **entries)).stdout
+    assert re.findall(r'(\w+): .*\n +Not protected', said) == ['b', 'd']
+    assert '3 of 5 servers protected' in said
+
+
 def test_install_warns_before_it_replaces_a_file(host: Host) -> None:
     """The warning comes before the question, so the user can still decline."""
     config, other = declare(host, {'mail/send': UNIQUE}), host.home / 'other.yaml'

@@ -40,7 +40,9 @@ def test_enter_takes_the_profile_and_the_creations(user: User) -> None:
     (ENV, ['what?', 'y', '0'], f'gitea={HOST}', []),
     (ENV, ['other.test:3000', ''], 'gitea=other.test:3000', ['gitea/create']),
     ({}, ['y', 'other.test', ''], 'gitea=other.test', ['gitea/create']),
-    ({}, ['', ''], None, ['gitea/create'])])
+    ({}, ['', ''], None, ['gitea/create']),
+    ({'SERVER': 'https://one.test'}, ['', ''], 'gitea=one.test', ['gitea/create']),
+    ({'SERVER': 'https://one.test', 'MIRROR': 'https://two.test'}, ['', ''], None, ['gitea/create'])])
 def test_other_answers(user: User, env: object, answers: list[str], profile: str | None, tools: list[str]) -> None:
     user.add(gitea=hooked(user, 'one', 'create', env=env))
     user.answer(['y', *answers, '', 'n'])

@@ -41,10 +41,10 @@ def posts(host: Host) -> int:
     return len(host.received('"post"'))
 
 
-def note(result: Result) -> str:
+def note(result: Result, start: str = 'This call was not sent.') -> str:
     """The first text of a success, which its structured content must have too."""
     first = result['content'][0]['text']
-    assert first.startswith('This call was not sent.') and not result.get('isError') and outcome(result) == 'replayed'
+    assert first.startswith(start) and not result.get('isError') and outcome(result) == 'replayed'
     assert result['structuredContent'][NOTICE] == first
     return str(first)
 
@@ -151,7 +151,7 @@ def test_approved_call_that_is_fetched_late(host: Host, clock: Clock, fails: boo
     if fails:
         assert fetched['content'] == MADE['content'] and fetched['isError']
     else:
-        assert '5 minutes ago. The earlier call was approved and sent.' in note(fetched)
+        assert 'did not send it again' in note(fetched, 'The write was approved and made 5 minutes ago.')
     assert posts(host) == 1
 
 

@@ -10,11 +10,12 @@ import pytest
 from harness.clock import Clock
 from harness.fault import IS_STATIC
 from harness.forge import Forge
-from harness.gate import Gate, command
+from harness.gate import BINARY, Gate, command
 from harness.mcp import Client, operation, text
 from harness.postgres import ON_POSTGRES
 from harness.run import Shell
 from harness.upstream import Hold, Upstream, answer, delayed, drop, held
+from harness.waiting import eventually
 
 from .test_server_http import start
 
@@ -83,6 +84,30 @@ def test_unmarked_write_is_refused_once_with_what_a_scan_finds(shell: Shell, ups
     assert not shell.ask('op', 'list', '--needs-operator')['operations']
     assert 'tool_call' in [each['unblocked_by'] for each in shell.ask('op', 'list', '--state', 'unknown')['operations']]
     assert not post(client, forge).get('isError') and forge.posts == 2
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('value, fault, repeated, stopped', [
+    (APPROVE, answer(502), 1, 1), ({'body': 'Hello'}, answer(201, body=b'{"id":1}'), 0, 2)], ids=['resent', 'replayed'])
+@pytest.mark.parametrize('is_in_run', [False, True])
+def test_call_and_its_write_count_once(shell: Shell, upstream: Upstream, value: Any, fault: Any, repeated: int,
+                                       stopped: int, is_in_run: bool) -> None:
+    forge = Forge(upstream, COMMENTS)
+    file = shell.declare(mcp_servers={'git': {'profile': f'gitea={forge.host}'}}, actions=TOOL)
+    run = ('run', *file, '--', BINARY) if is_in_run else ()
+    client = start(shell, (*run, 'mcp', *file, '--name', 'git', '--wrap', '--'))
+    forge.faults.append(fault)
+    upstream.plan(f'{forge.path}/after', *[answer(500)] * (not repeated), answer(200))
+    steps = [{'url': forge.url, 'json': value}, {'url': f'{forge.url}/after', 'method': 'GET'}]
+    assert [bool(client.call('create_issue', steps=steps).get('isError')) for _ in range(3)] == [True, True, False]
+    status = shell.ask('status')
+    assert (forge.posts, status['may_be_repeated'], status['retries_stopped']) == (1 + repeated, repeated, stopped)
+    client.close()
+    # The wrapper's report comes after its exit. An enclosing run has its own, of the tool calls.
+    counts = '3 writes, 1 held' if repeated else f'{3 - is_in_run} writes, 1 replayed'
+    eventually(lambda: counts in shell.wrapper_log.read_text())
+    eventually(lambda: shell.wrapper_log.read_text().count('possible duplicate') == repeated * (1 + is_in_run))
+    assert 'separate jobs' not in shell.wrapper_log.read_text()
 
 
 def test_refusal_waits_and_quotes_no_older_or_different_item(shell: Shell, upstream: Upstream) -> None:
@@ -186,6 +211,43 @@ def test_retry_of_a_cancelled_call_gets_its_write(shell: Shell, upstream: Upstre
     note = client.call('create_issue', steps=steps)['content'][0]['text']
     assert 'was not sent' in note and 'Call again only if a second write is wanted' in note and forge.posts == 1
     assert len(client.call('create_issue', steps=steps)['content']) == 1 and forge.posts == 2
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('ending', ['stop', 'stop and restart', 'error', 'errors'])
+def test_repeat_of_an_unknown_call_gets_its_write(shell: Shell, upstream: Upstream, ending: str) -> None:
+    forge, hold = Forge(upstream, COMMENTS), Hold()
+    settings = {'actions': TOOL, 'mcp': {'timeout': '1s' if 'stop' in ending else '1m'}}
+    client = connect(shell, forge, **settings)
+    steps = [{'url': forge.url, 'json': APPROVE}, {'url': f'{forge.url}/after', 'method': 'GET'}]
+    assert not post(client, forge).get('isError')  # an earlier, equal write is never taken for the call's
+    upstream.always(f'{forge.path}/after', answer(200))
+    if 'stop' in ending:
+        upstream.plan(f'{forge.path}/after', held(hold, answer(200)))
+        call = client.begin('create_issue', steps=steps)
+        hold.wait_entered()
+        client.send(method='notifications/cancelled', params={'requestId': call, 'reason': 'user'})
+    else:
+        upstream.plan(f'{forge.path}/after', *[answer(500)] * (1 + (ending == 'errors')))
+    if 'restart' in ending:
+        client.close()
+        client = connect(shell, forge, **settings)
+    result = next(each for each in (client.call('create_issue', steps=steps) for _ in range(6))
+                  if not each.get('isError'))
+    hold.release()
+    assert 'was not sent' in result['content'][0]['text'] and forge.posts == 2
+    assert is_refusal(client.call('create_issue', steps=steps), 'possible-repeat')
+    assert not client.call('create_issue', steps=steps).get('isError') and forge.posts == 3
+
+
+def test_repeat_of_a_call_that_made_no_write_makes_it(shell: Shell, upstream: Upstream) -> None:
+    forge = Forge(upstream, COMMENTS)
+    client = connect(shell, forge, actions=TOOL)
+    assert not post(client, forge).get('isError')
+    upstream.plan(f'{forge.path}/before', answer(500), answer(200))
+    steps = [{'url': f'{forge.url}/before', 'method': 'GET'}, {'url': forge.url, 'json': APPROVE}]
+    assert [bool(client.call('create_issue', steps=steps).get('isError')) for _ in range(3)] == [True, True, False]
+    assert forge.posts == 2
 
 
 def test_late_write_of_a_cancelled_call_serves_its_open_retry(shell: Shell, upstream: Upstream) -> None:

@@ -142,10 +142,11 @@ def test_other_cancellations_let_the_write_finish(host, reason):
     assert (outcome(client.call()), host.effects(), host.received('cancelled')) == ('replayed', 1, [])
 
 
-def test_a_stopped_write_is_not_repeated(host, clock):
-    """The server sends no response, so the write runs until its timeout, and is then unknown."""
+@pytest.mark.parametrize('timeout, seconds', [('5s', 5), ('10m', 20)])
+def test_a_stopped_write_is_not_repeated(host, clock, timeout, seconds):
+    """The server sends no response, so the write is soon unknown."""
     host.use(clock)
-    client = connect(host, mcp={'timeout': '5s'})
+    client = connect(host, mcp={'timeout': timeout})
     with clock.paused():
         assert outcome(client.call(meta={'progressToken': 'first', **NO_WAIT})) == 'running'
         follow_up = client.begin(meta={'progressToken': 1})
@@ -153,7 +154,7 @@ def test_a_stopped_write_is_not_repeated(host, clock):
         cancel(client, follow_up, 'User pressed Stop')
         eventually((host.home / 'stopped').exists)
         assert outcome(client.call(meta=NO_WAIT)) == 'running'
-        clock.advance(5)
+        clock.advance(seconds)
     retry = client.call()
     assert retry['isError'] and outcome(retry) == 'unknown'
     assert host.effects() == 1 and not (host.home / 'finished').exists()
@@ -172,6 +173,22 @@ def test_the_result_of_a_server_that_ignores_the_stop_is_kept(host, clock):
     host.release()
     result = client.call(stubborn=1)
     assert (operation(result)['state'], host.effects(), len(host.received('cancelled'))) == ('completed', 1, 1)
+
+
+def test_a_late_result_is_kept_if_no_retry_waited_for_it(host, clock):
+    host.use(clock)
+    client = connect(host)
+    first = client.begin(stubborn=1, silent=1)
+    eventually(host.effects)
+    cancel(client, first, 'User pressed Stop')
+    eventually(lambda: host.received('cancelled'))
+    for _ in range(2):
+        clock.advance(30)
+        client.request('ping')
+    host.release()
+    get = host.console()
+    eventually(lambda: [listed['state'] for listed in get('/api/operations')['operations']] == ['completed'])
+    assert (outcome(client.call(stubborn=1, silent=1)), host.effects()) == ('replayed', 1)
 
 
 def test_a_write_that_another_call_awaits_is_not_stopped(host):

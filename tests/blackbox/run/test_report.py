@@ -62,7 +62,7 @@ def test_unknown_write_names_the_next_command(shell, api):
         run.curl(*WRITE, api.url + '/x?token=hush')
     [line] = report_of(run)
     assert line.startswith(f'POST localhost:{api.port}/x: may have happened') and 'hush' not in line
-    assert 'unknown' in follow(shell, line)
+    assert 'unknown' in follow(shell, line) and 'add a probe with init --search' in line
 
 
 @pytest.mark.parametrize('key', [(), ('-H', 'Idempotency-Key: k')])

@@ -41,6 +41,14 @@ def test_accepted_profile_gives_the_file_of_its_option(user: FourWrites) -> None
     assert offered == yaml.safe_load(user.file.read_text()) and len(having(offered, 'finish')) == 4
 
 
+def test_enter_protects_the_marked_writes_of_an_accepted_profile(user: FourWrites) -> None:
+    answers = [(OFFER, ''), *4 * [('[once, per content]', '')], ('[y/N]', '')]
+    assert user.screen(*user.init_arguments([]), answers=answers).status == 0
+    actions = yaml.safe_load(user.file.read_text())['actions']
+    assert [action['unique'] for action in actions.values()] == 4 * [{'per': 'content'}]
+    user.run('config', 'check', '--config', user.file).check_returncode()
+
+
 def test_finish_goes_to_the_writes_whose_search_proves_absence(user: FourWrites) -> None:
     searches = [f'GET {ISSUES}?title={{title}}', f'GET {PULLS}?head={{head}}', '']
     file = interview(user, 'n', 'f', after=[('Which search', search) for search in searches])

@@ -55,6 +55,7 @@ def test_the_result_and_the_installation_fit(user, installs):
     assert len(result(shown)) <= ROWS and PROTECTED in shown.text
     assert 'Not protected: wiki (remote, not picked); github/write, typed, ' in shown.text
     assert re.search(r' and \d+ more \(only recorded\)', shown.text) and 'a reworded one runs' in shown.text
+    assert 'after a result, a rule refuses a repeat once, and then sends it' in shown.text
     assert (shown.lines[-1] == '3 of 5 servers protected.') == (installs == 'y')
     assert (shown.lines[-1] == '  counterfoil mcp install --config counterfoil.yaml') == (installs == 'n')
     assert ('--wrap' in (user.project / '.mcp.json').read_text()) == (installs == 'y')

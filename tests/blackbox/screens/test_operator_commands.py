@@ -108,7 +108,7 @@ def test_explain_fits_whatever_the_history(desk):
         desk.send('INV-1')
     screen = desk.screen('op', 'explain', paid.operation[-8:])
     assert 'forwarded 1 time, replayed 70 times' in screen.text and ' 70 replayed' in screen.text
-    assert 'docs/guide/charged-twice.md' in screen.text and f'op show {paid.operation}' in screen.text
+    assert 'docs/guide/recovery.md' in screen.text and f'op show {paid.operation}' in screen.text
     for number in range(20):
         desk.key = desk.gate.key('shop-1', f'agent-{number}')['key']
         desk.send('INV-1')
@@ -256,6 +256,7 @@ def test_tool_calls_beside_their_file(host):
     assert 'using the gateway in' in host.run('op', 'list').stderr
     screen = host_screen(host, 'approve', answers=[(PROMPT, 'yes')])
     assert screen.status == 0 and 'cannot be sent yet, and stays queued: its MCP server is not connected' in screen.text
+    assert 'start the MCP host to send it' in screen.text
     assert host.effects() == 1
 
 

@@ -46,6 +46,13 @@ def test_each_answer_gives_the_retry_what_it_said(shop: Desk, tmp_path) -> None:
     assert 'no write needs an operator' in shop.screen('op', 'resolve').text
 
 
+def test_script_is_told_a_difference_once(shop: Desk, tmp_path) -> None:
+    write = shop.make('pay', 'lamp', MADE)
+    (file := tmp_path / 'result').write_text('{"item": "another"}')
+    ran = shop.pipe('op', 'resolve', write.operation, '--happened', '--response', str(file), '--why', 'x')
+    assert ran.returncode == 1 and ran.stderr.count('contradicts') == 1 and shop.show(write)['state'] == 'unknown'
+
+
 def lists(shop: Desk, status: int, document: object) -> None:
     shop.upstream.always('/list', shop.behaviour(lambda exchange: exchange.answer(
         status, [('Content-Type', 'application/json')], json.dumps(document).encode())))
@@ -55,12 +62,25 @@ def test_doubtful_hit_needs_a_confirmation(shop: Desk) -> None:
     write = shop.make('pay', 'INV-1', MADE)
     lists(shop, 200, {'count': 0, 'orders': None})
     screen = shop.screen('op', 'resolve', '--search', '/list', answers=[(ANSWER, '1'), (CONFIRM, 'y'), (ANSWER, '')])
-    assert 'may be no result' in screen.text and 'Nothing was found' not in screen.text
+    assert 'may be no result' in screen.text and 'The write may be one of these hits' in screen.text
     assert shop.show(write)['state'] == 'unknown'
     lists(shop, 200, [{'item': 'INV-0'}, {'id': 5}])
     shop.screen('op', 'resolve', '--search', '/list', answers=[(ANSWER, '1'), (CONFIRM, 'confirm')])
     assert shop.send('INV-1').json() == {'id': 5} and len(shop.made) == 1
     assert 'Confirmed despite a warning' in shop.show(write)['reason']
+
+
+@pytest.mark.parametrize('has_success', [False, True])
+def test_hit_without_an_earlier_response_is_said_to_be_uncompared(shop: Desk, has_success: bool) -> None:
+    if has_success:
+        shop.make('pay', 'INV-0', 201)
+    write = shop.make('pay', 'INV-1', MADE)
+    lists(shop, 200, [{'id': 2, 'item': 'INV-1', 'status': 'paid', 'amount': 49, 'currency': 'EUR'}])
+    screen = shop.screen('op', 'resolve', '--search', '/list', answers=[(ANSWER, '1')])
+    for part in screen.text.split(ANSWER):
+        assert part.count('no earlier response to compare') == (not has_success)
+        assert (f'op resolve {write.operation} --happened --response FILE' in part) != has_success
+    assert shop.send('INV-1').json()['item'] == 'INV-1'
 
 
 @pytest.mark.parametrize('status', [302, 401, 500])

@@ -67,7 +67,9 @@ def test_three_jobs_finish_once_each(start_gateway, upstream: Upstream, shop: Pr
     again = [(ANSWER, 'search'), ('Search: ', '')]
     screen = terminal(command, (ANSWER, 'search'), ('Search: ', example), (ANSWER, '1'), *again, (ANSWER, '1'),
                       *again, (ANSWER, 'no'), ('Your reason', 'the shop has no such order'))
-    assert screen.status == 0 and '3 of 3 decided' in screen.text and max(map(len, screen.lines)) <= COLUMNS
+    assert screen.status == 0 and '3 of 3 decided' in screen.text
+    # A command is never wrapped, so that it can be pasted.
+    assert all(len(line) <= COLUMNS or line.startswith('  counterfoil op resolve ') for line in screen.lines)
     assert [job(ref) for ref in 'ABCABC'] == [2, 3, 4] * 2
     assert [order['ref'] for order in shop.request('GET', '/orders').json()] == ['earlier', 'A', 'B', 'C']
     assert re.search('Unknown 0 .* Stopped 8 retries in the last day', terminal(status).text)

@@ -47,7 +47,8 @@ bool may_have_freed_key(const struct sent *effect)
 	for_each_sent (each) {
 		bool is_other = each != effect && (each->executed || each->result);
 
-		if (!is_other && has_same_content(each, effect) && each->at <= effect->arrived &&
+		if (!is_other && has_same_content(each, effect) &&
+		    (each == effect || each->at <= effect->arrived) &&
 		    may_have_passed(each->at,
 				    is_shortened ? action->new_unique_ms : action->unique_ms))
 			return true;

@@ -128,7 +128,8 @@ void hold_check_refusal(const struct submission *request)
 		return;
 	for_each_submission (each) {
 		if (is_telling(each) && str_equal(each->operation, request->operation) &&
-		    is_before(each->answered, request) && !content_may_be_unrecorded(write, each))
+		    each->answered >= write->arrived && is_before(each->answered, request) &&
+		    !content_may_be_unrecorded(write, each))
 			violate(untold, text_of("#%d has been told already", each->number));
 	}
 	if (write->after.lost && !contract.gained && !contract.lost &&

@@ -5,7 +5,7 @@
 #include "machine.h"
 
 #include "base/hash.h"
-#include "config/settings.h"
+#include "config/project.h"
 
 #include <errno.h>
 
@@ -63,6 +63,19 @@ int __wrap_settings_load(const char *file, const struct settings_override *overr
 	entry->user = gateway_number;
 	*out = entry->settings;
 	return 0;
+}
+
+/* The file on disk is the last one that was not cached, so it cannot tell. */
+WRAPPED(settings_are_current);
+bool __wrap_settings_are_current(const struct settings *settings, const char *file)
+{
+	const struct settings *loaded = settings->original ? settings->original : settings;
+
+	for (size_t i = file_digest % CACHED_MAX; cache[i].settings; i = (i + 1) % CACHED_MAX) {
+		if (cache[i].settings == loaded)
+			return cache[i].variant == file_digest;
+	}
+	return false;
 }
 
 WRAPPED(settings_free);

@@ -28,6 +28,8 @@ static struct {
 	int excuses; /* refusals that the model has read, and crashes that may have hidden one */
 	int64_t last_crash;
 	bool was_forbidden;
+	bool has_success; /* the server has had one */
+	bool has_refusal; /* it has had possible-repeat during the open call */
 } state;
 
 static void call(void *unused);
@@ -54,7 +56,7 @@ void server_generate(uint64_t seed, struct script *out)
 		outline = text_of("%s; attempt latency=0|300|15000 resends=0|0|2 backoff=0|0|5000 "
 				  "lose_request|lose_response|fail_before|fail_after|"
 				  "fail_early=40000 bad_search=0|0|0|1|2 crash=0|0|0|0|40|4000 "
-				  "slow_commit=0|0|400",
+				  "slow_commit=0|0|400 timeout=0|0|0|200",
 				  outline.at);
 	script_from_outline(outline.at, &seed, out);
 }
@@ -117,6 +119,8 @@ static void receive_write(struct socket *socket, struct str request)
 	count_crash();
 	if (state.writes > state.excuses)
 		violate(repeated, STR("the forge gets the write again"));
+	if (state.has_success && !world.crashed)
+		violate(repeated, STR("a write that is known to have succeeded is repeated"));
 	if (state.writes)
 		count("server: a write is repeated");
 	state.writes += !option(LOSE_REQUEST) && !option(FAIL_BEFORE);
@@ -183,11 +187,13 @@ static void on_response(void *argument)
 	trace("server", "gets %d", status);
 	socket_close(socket);
 	state.request = NULL;
+	state.has_success |= status == 201;
 	if (str_contains(response, STR("possible-repeat")) && state.host->step->route->has_marker &&
 	    !state.was_forbidden)
 		violate(undecided, STR("a marked write is refused as a possible repeat"));
-	if (state.pipe->has_eof)
+	if (state.pipe->has_eof || !state.call_id.len)
 		return;
+	state.has_refusal |= str_contains(response, STR("possible-repeat"));
 	if (status != 201 && gateway_is_ready() && state.server_tries++ < option(RESENDS))
 		post();
 	else
@@ -199,6 +205,8 @@ static void on_response(void *argument)
 static void serve_pipe(void *argument)
 {
 	for (struct str line; argument == state.pipe && (line = line_take(state.pipe)).len;) {
+		if (str_contains(line, STR("notifications/cancelled")))
+			state.call_id = STR(""); /* its request goes on, but it does not reply */
 		if (!SPAN_AT(line, "id").len || state.pipe->has_eof)
 			continue;
 		state.call_id = text_of("%.*s", STR_ARG(SPAN_AT(line, "id")));
@@ -215,6 +223,21 @@ static void serve_pipe(void *argument)
 static void miss_deadline(void *unused)
 {
 	violate(stuck, STR("the job has not finished"));
+}
+
+static void press_stop(void *unused)
+{
+	struct client *host = state.host;
+
+	count("server: the user stops a call");
+	host->is_waiting = false;
+	state.excuses += state.has_refusal; /* the refusal and the cancellation have crossed */
+	socket_write(host->connection,
+		     jsonrpc(text_of("\"method\":\"notifications/cancelled\","
+				     "\"params\":{\"requestId\":%d,\"reason\":\"user\"}",
+				     host->call_id)
+				     .at));
+	event_after((int64_t)option(BACKOFF) * MS + 100 * MS, call, NULL);
 }
 
 static void read_result(struct str line)
@@ -245,6 +268,7 @@ static void on_result(void *argument)
 	    (!line.len && !host->connection->has_eof))
 		return;
 	host->is_waiting = false;
+	event_cancel(press_stop, NULL);
 	read_result(line);
 	if (str_equal(SPAN_AT(line, "result", "isError"), STR("false"))) {
 		trace(host->name, "gets a result");
@@ -294,6 +318,9 @@ static void call(void *unused)
 				     "{\"name\":\"comment\",\"arguments\":{}}",
 				     ++host->call_id)
 				     .at));
+	state.has_refusal = false;
+	if (option(TIMEOUT))
+		event_after((int64_t)option(TIMEOUT) * MS, press_stop, NULL);
 	history_inject_at_gateway(host->attempt->option);
 }
 

@@ -12,6 +12,7 @@ foreach file : [
     'fingerprint/test_multipart.c',
     'fingerprint/test_path.c',
     'rules/test_alike.c',
+    'rules/test_definition.c',
     'rules/test_downstream_key.c',
     'rules/test_marker_filter.c',
     'rules/test_mask.c',

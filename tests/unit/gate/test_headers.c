@@ -318,8 +318,8 @@ static void a_value_is_that_of_the_first_field_of_its_name(void **state)
 	struct exchange exchange;
 
 	exchange_from(&exchange, "GET / HTTP/1.1\r\nHost: x\r\nA: 1\r\na: 2\r\n");
-	assert_text(headers_value(&exchange.request, STR("a")), STR("1"));
-	assert_int_equal(headers_value(&exchange.request, STR("b")).len, 0);
+	assert_text(http_request_value(&exchange.request, STR("a")), STR("1"));
+	assert_int_equal(http_request_value(&exchange.request, STR("b")).len, 0);
 	exchange_done(&exchange);
 }
 

@@ -300,6 +300,24 @@ static const struct route_segment *segment_from_end(const struct route *route, s
 	return &route->segments[route->count - 1 - index];
 }
 
+struct key_outline key_definition_outline(const struct key_definition *definition)
+{
+	struct key_outline outline = {0};
+
+	for (size_t i = 0; i < sizeof(outline.mask); i++) {
+		struct str text = definition->operation;
+
+		if (i > definition->route.count ||
+		    (i ? segment_from_end(&definition->route, i - 1)->is_parameter : !text.len))
+			continue;
+		if (i)
+			text = segment_from_end(&definition->route, i - 1)->text;
+		outline.mask |= UINT64_C(0xff) << 8 * i;
+		outline.bits |= (uint64_t)(uint8_t)hash_to_int(text) << 8 * i;
+	}
+	return outline;
+}
+
 bool key_definitions_overlap(const struct key_definition *a, const struct key_definition *b)
 {
 	if (!str_equal(a->method, b->method) ||

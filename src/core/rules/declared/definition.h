@@ -53,6 +53,19 @@ bool key_definition_matches(const struct key_definition *definition, struct str 
 /* May one request match both, if their addresses are disregarded? */
 bool key_definitions_overlap(const struct key_definition *a, const struct key_definition *b);
 
+/* One byte of a digest for the operation and each of the last literal segments. */
+struct key_outline {
+	uint64_t mask, bits;
+};
+
+struct key_outline key_definition_outline(const struct key_definition *definition);
+
+/* False: their definitions do not overlap. A load asks this for every pair. */
+static inline bool key_outlines_agree(struct key_outline a, struct key_outline b)
+{
+	return !((a.bits ^ b.bits) & a.mask & b.mask);
+}
+
 /* Does `outer` certainly match every request that `inner` does, at the same server? */
 bool key_definition_contains(const struct key_definition *outer,
 			     const struct key_definition *inner);

@@ -3,6 +3,9 @@
  *
  * A call is ruled out only by another whose arguments have the write's longest text, and more of
  * its values besides all those of that call. In doubt, the write belongs to both.
+ *
+ * The tie only says who has been told of a result or a refusal. Keys and probes do not depend on
+ * it, so a wrong one at worst lets through a repeat that the server sent itself.
  */
 #include "gate/flow/declared/enclosing_call.h"
 

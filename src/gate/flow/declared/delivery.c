@@ -176,7 +176,8 @@ static void warn_if_shared(struct request *request)
 
 	if (request_owns_write(request) || request->decided.is_keyed_retry ||
 	    request->input.is_tool_call || request->input.sender.task.len ||
-	    !action->unique.is_per_content || action->unique.for_ms)
+	    !action->unique.is_per_content || action->unique.for_ms ||
+	    enclosing_call_repeats(request, &request->command.operation))
 		return;
 	request->decided.is_shared = true;
 	if (!count_shared(gate->deliveries, action->name, env_wall_ms(request->loop->env)))

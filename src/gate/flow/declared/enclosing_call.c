@@ -3,6 +3,7 @@
 
 #include "core/path_mask.h"
 #include "gate/flow/declared/declared.h"
+#include "store/logic/ledger.h"
 #include "json/json.h"
 
 #include <stdio.h>
@@ -112,6 +113,18 @@ bool enclosing_call_was_lost(const struct request *request, const struct operati
 			  (owners->has_twin && enclosing_call_was_given(request, write)));
 }
 
+bool enclosing_call_repeats(const struct request *request, const struct store_operation *write)
+{
+	int64_t op = id_op(&write->id);
+
+	for_each_call (call, request) {
+		if (call->first_op && call->first_op < op && op < call->own_op &&
+		    !find_given(call, &write->id))
+			return env_wall_ms(request->loop->env) - write->updated_ms < LOST_US / 1000;
+	}
+	return false;
+}
+
 /* A write of the file's own action keeps the upstream's error, and any advice for an operator. */
 static enum problem refusal_of(const struct request *request)
 {
@@ -147,7 +160,16 @@ static void note(const struct request *request, struct enclosing_call *call, enu
 {
 	const struct request_result *result = &request->result;
 	const struct store_operation *write = &request->command.operation;
+	bool is_resent = request_owns_write(request) &&
+			 !operation_id_equal(&request->decided.follows, &(struct operation_id){0});
 
+	if (request->input.calls->tie != TIE_SHARED) {
+		call->has_write = true;
+		call->has_resent |= is_resent;
+		call->met_write |= is_resent || !request_owns_write(request) ||
+				   request->follows_absence ||
+				   request->decided.verdict == RETRY_CONTINUE;
+	}
 	if (result->is_replay && !result->problem.problem && record_is_done(write)) {
 		call->replay = note_of(request);
 		call->replayed_ms = write->sent_ms ? write->sent_ms : write->created_ms;

@@ -12,6 +12,7 @@
 #include "gate/problem.h"
 
 struct request;
+struct store_operation;
 
 enum { CALL_REFUSAL_SIZE = 1536, CALL_WRITE_SIZE = 200, CALL_GIVEN_MAX = 16 };
 
@@ -35,6 +36,8 @@ struct enclosing_call {
 	int64_t sent_us;      /* monotonic */
 	int64_t ends_us;      /* of mcp.wait, which restarts when the call is lost */
 	struct buf arguments; /* canonical JSON, while it is linked */
+	/* It repeats unknown calls: id_op() of the oldest, and of its own operation. Or 0. */
+	int64_t first_op, own_op;
 	bool is_answered;
 	bool is_lost; /* a copy of a call whose client gets no response */
 
@@ -43,6 +46,9 @@ struct enclosing_call {
 	/* The latest writes whose result or `possible-repeat` its server got. */
 	struct operation_id given[CALL_GIVEN_MAX];
 	unsigned given_count;
+	bool has_write;	 /* of its own, which the run has counted */
+	bool met_write;	 /* such a write was the retry of an earlier one */
+	bool has_resent; /* and was sent although that one is unknown */
 
 	struct call_note replay;
 	int64_t replayed_ms; /* when that write was made; or 0 */
@@ -95,6 +101,9 @@ bool enclosing_call_was_given(const struct request *request, const struct operat
 
 /* Did that write's result or refusal last go to a cancelled call, or perhaps to a twin? */
 bool enclosing_call_was_lost(const struct request *request, const struct operation_id *write);
+
+/* Was that write made since a call that its own repeats, and whose outcome is unknown? */
+bool enclosing_call_repeats(const struct request *request, const struct store_operation *write);
 
 /* Once its result is worded: notes a replay or a refusal at its calls, and shortens the refusal. */
 void enclosing_call_note(struct request *request);

@@ -19,6 +19,7 @@ struct declared_result {
 	bool is_keyed_retry;	/* it has that write's idempotency key */
 	bool is_shared;		/* another connected client got the same result; see delivery.c */
 	struct operation_id follows; /* it is sent after this equal, unknown write; or zero */
+	bool is_counted_beneath; /* the report says that of its server's HTTP write, if at all */
 
 	bool is_second_request; /* of its attempt, so `differing` has fields of may_differ */
 	int relation;		/* with RETRY_OTHER_CALLER: enum sender_relation */

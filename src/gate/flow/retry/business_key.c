@@ -265,6 +265,7 @@ static bool is_live_content_write(const struct declared_hit *hit)
 /*
  * Under `per: content`, a write keeps its key for a request that arrived before that key ended, or
  * that has its idempotency key. Likewise, a tool call is refused if it arrived before the refusal.
+ * A server's write also keeps it for the repeat of a call that gave no result.
  * But an unknown write keeps nothing past its `hold`.
  */
 static void judge_by_arrival(struct request *request, struct declared_lookup *lookup)
@@ -290,6 +291,7 @@ static void judge_by_arrival(struct request *request, struct declared_lookup *lo
 	hit->holds_key |=
 		was_lost || arrival->held_key || !operation_id_equal(&arrival->write, &write->id) ||
 		has_client_key(&request->declared->claim, write) ||
+		enclosing_call_repeats(request, write) ||
 		(write->is_reported && delivery_is_later(request, &write->id, REPORTS_SUCCESS));
 	hit->is_recent &= request->input.is_tool_call && !hit->holds_key &&
 			  (!arrival->was_repeat_refused ||

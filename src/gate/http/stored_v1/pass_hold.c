@@ -14,13 +14,13 @@ bool pass_hold(struct worker *worker, struct exchange *exchange, const struct po
 	struct problem_facts unused;
 	struct held_request held = {
 		policy,
-		headers_value(http, policy->settings->tokens.header),
+		http_request_value(http, policy->settings->tokens.header),
 		{.method = http->method,
 		 .path = http->parts.path,
 		 .query = http->parts.query,
 		 .has_query = http->parts.has_query,
-		 .content_type = headers_value(http, STR("Content-Type")),
-		 .content_encoding = headers_value(http, STR("Content-Encoding")),
+		 .content_type = http_request_value(http, STR("Content-Type")),
+		 .content_encoding = http_request_value(http, STR("Content-Encoding")),
 		 .body = exchange->body_text.len ? exchange->body_text : STR("")}};
 	struct hold_refusal refusal;
 	struct caller caller;

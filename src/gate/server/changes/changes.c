@@ -117,7 +117,10 @@ static int describe_file(struct load *load, const char *file)
 	load->keys = arena_zalloc(&settings->mem,
 				  sizeof(*load->keys) +
 					  settings->action_count * sizeof(struct action_keys));
-	for (size_t i = 0; load->keys && i < settings->action_count; i++) {
+	load->own = arena_zalloc(&load->mem, (settings->action_count + 1) * sizeof(*load->own));
+	if (!load->keys || !load->own)
+		return fail(FAIL_MEMORY);
+	for (size_t i = 0; i < settings->action_count; i++) {
 		const struct action *action = &settings->actions[i];
 		struct action_keys *keys = &load->keys->actions[i];
 
@@ -130,10 +133,12 @@ static int describe_file(struct load *load, const char *file)
 				 settings->upstreams[action->upstream].credential.secret.len;
 		if (action->contract != CONTRACT_BUSINESS_KEY)
 			keys->own.id = 0;
+		load->own[i] =
+			(struct own_definition){keys->own.id, key_definition_outline(&keys->own)};
 	}
 	load->shape = (int64_t)shape;
 	load->reach = reach_of(settings);
-	return load->keys ? 0 : fail(FAIL_MEMORY);
+	return 0;
 }
 
 /* Using a definition again withdraws an acceptance of losing its keys. */
@@ -143,7 +148,8 @@ static void use_definition(struct load *load, struct action_keys *keys)
 		load_add_entry(load, (struct definition_entry){keys->own.id, .server = keys->server,
 							       .ends_ms = 1});
 
-	load_add_definition(load, &keys->own);
+	if (!load_has_definition(load, keys->own.id))
+		load_add_definition(load, &keys->own);
 	if (entry && entry->ends_ms) {
 		entry->revision = load->index.revision + 1;
 		entry->ends_ms = entry->checked = 0;
@@ -166,22 +172,37 @@ static void add_earlier(struct load *load, struct action_keys *keys, int64_t id)
 	}
 }
 
+/* The definition itself if the file has it, which saves reading it. NULL after a failure. */
+static const struct key_definition *definition_of(struct load *load, int64_t id,
+						  struct key_definition *room)
+{
+	for (size_t i = 0; i < load->settings->action_count; i++) {
+		if (load->own[i].id == id)
+			return &load->keys->actions[i].own;
+	}
+	return load_read_definition(load, id, &load->mem, room) ? room : NULL;
+}
+
 /* A definition without keys counts too, because another gateway may be about to use it. */
 static int give_definitions(struct load *load)
 {
 	for (size_t n = 0; n < load->index.count; n++) {
-		struct key_definition old;
+		const struct key_definition *old = NULL;
+		struct key_definition room;
+		struct key_outline outline;
 
-		if (!load_is_first_entry(load, n) ||
-		    !load_read_definition(load, load->index.entries[n].id, &load->mem, &old))
+		if (load_is_first_entry(load, n))
+			old = definition_of(load, load->index.entries[n].id, &room);
+		if (!old)
 			continue;
+		outline = key_definition_outline(old);
 		for (size_t i = 0; i < load->settings->action_count; i++) {
 			struct action_keys *keys = &load->keys->actions[i];
 
-			if (keys->own.id && keys->own.id != old.id &&
-			    action_keys_base_at(keys, &old).at &&
-			    key_definitions_overlap(&keys->own, &old))
-				add_earlier(load, keys, old.id);
+			if (key_outlines_agree(load->own[i].outline, outline) && keys->own.id &&
+			    keys->own.id != old->id && action_keys_base_at(keys, old).at &&
+			    key_definitions_overlap(&keys->own, old))
+				add_earlier(load, keys, old->id);
 		}
 	}
 	load->keys->revision = load->index.revision;

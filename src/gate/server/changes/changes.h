@@ -1,4 +1,4 @@
-/* Compares a file with the business keys in the store; see docs/reference/changing-keys.md. */
+/* Compares a file with the stored business keys; see docs/reference/contract.md#changing-a-key. */
 #ifndef GATE_SERVER_CHANGES_H
 #define GATE_SERVER_CHANGES_H
 

@@ -260,10 +260,15 @@ void load_add_definition(struct load *load, struct key_definition *definition)
 	text = key_definition_write(definition, &scratch);
 	if (!text.at)
 		load->failure = fail(FAIL_MEMORY);
-	else if (!text_of(load, definition_document_name(definition->id, &scratch)).len)
+	else if (!load_has_definition(load, definition->id))
 		change_document(load, definition_document_name(definition->id, &load->mem),
 				arena_str(&load->mem, text));
 	arena_fini(&scratch);
+}
+
+bool load_has_definition(struct load *load, int64_t id)
+{
+	return text_of(load, definition_document_name(id, &load->mem)).len > 0;
 }
 
 bool load_read_definition(struct load *load, int64_t id, struct arena *mem,

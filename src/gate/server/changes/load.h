@@ -21,10 +21,17 @@ enum risk {
 
 enum { RISKS_COUNTED = 100000 };
 
+/* Of one action. Each stored definition is compared with all of these, so they are kept small. */
+struct own_definition {
+	int64_t id;
+	struct key_outline outline;
+};
+
 struct load {
 	struct gate *gate;
 	struct settings *settings;
 	struct known_keys *keys; /* in the settings' memory */
+	struct own_definition *own;
 	struct arena mem;
 	int64_t now_ms;
 	int64_t project, flags; /* as in a definition_entry */
@@ -59,6 +66,7 @@ struct definition_entry *load_find_entry(struct load *load, int64_t id);
 struct definition_entry *load_add_entry(struct load *load, struct definition_entry entry);
 /* Sets its id, and stores it with the index unless it is stored. */
 void load_add_definition(struct load *load, struct key_definition *definition);
+bool load_has_definition(struct load *load, int64_t id);
 bool load_read_definition(struct load *load, int64_t id, struct arena *mem,
 			  struct key_definition *out);
 void load_remove_definition(struct load *load, int64_t id);

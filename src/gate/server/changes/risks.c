@@ -237,7 +237,7 @@ static void end_entries(struct load *load, int64_t id, int64_t ends_ms, bool of_
 static bool is_in_file(const struct load *load, int64_t id)
 {
 	for (size_t i = 0; i < load->settings->action_count; i++) {
-		if (load->keys->actions[i].own.id == id)
+		if (load->own[i].id == id)
 			return true;
 	}
 	return false;

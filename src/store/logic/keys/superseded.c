@@ -57,6 +57,25 @@ int superseded_link(struct ledger *ledger, struct store_command *claim)
 	return ledger->rows->origin_flags_put(ledger, link.op, write->origin.flags);
 }
 
+int superseded_find_first(struct ledger *ledger, struct store_command *claim)
+{
+	int64_t op, *first = &claim->claim.declared->first_unknown;
+	int r = read_link(ledger, claim->record, &op);
+
+	*first = 0;
+	for (int i = 0; r == 0 && op && i < CHAIN_MAX; i++) {
+		struct store_operation write = {0};
+
+		r = ledger->rows->operation_get(ledger, op, NULL, &write);
+		if (r != 0 || write.state == STATE_COMPLETED)
+			break;
+		if (write.state == STATE_UNKNOWN)
+			*first = op;
+		r = read_link(ledger, &write, &op);
+	}
+	return MIN(r, 0);
+}
+
 int superseded_mark(struct ledger *ledger, int64_t op)
 {
 	int r = 0;
@@ -73,6 +92,23 @@ int superseded_mark(struct ledger *ledger, int64_t op)
 		if (r == 0)
 			r = read_link(ledger, &write, &op);
 	}
+	return MIN(r, 0);
+}
+
+int superseded_mark_beneath(struct ledger *ledger, int64_t op)
+{
+	struct store_operation call = {0}, earlier = {0};
+	int r = ledger->rows->operation_get(ledger, op, NULL, &call);
+
+	if (r == 0)
+		r = read_link(ledger, &call, &op);
+	if (r != 0 || !op)
+		return MIN(r, 0);
+	r = ledger->rows->operation_get(ledger, op, NULL, &earlier);
+	if (r == 0 && earlier.state == STATE_UNKNOWN &&
+	    blocking_of(&earlier).kind < BLOCKING_WINDOW)
+		r = ledger->rows->origin_flags_put(ledger, op,
+						   earlier.origin.flags | BLOCKING_BENEATH);
 	return MIN(r, 0);
 }
 

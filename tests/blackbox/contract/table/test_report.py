@@ -212,6 +212,7 @@ def test_retry_that_leaves(start, kind):
     retry.leave()
     summary, report = end(job)
     assert '2 writes, 1 held' in summary and 'in flight' not in summary and job.writes() == 1
+    assert not re.search('/probed: .*init --search', report), report
     assert re.search('/probed: may have happened.*inconclusive probe', report) and 'finds out' not in report, report
     assert kind == 'wrapped' or f'{job.bank.host}/probed' in report
 

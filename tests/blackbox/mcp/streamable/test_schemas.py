@@ -20,7 +20,7 @@ def validator(version):
     folders = [os.environ.get('COUNTERFOIL_VECTORS'), *(parent / 'shared' / 'vectors' for parent in ROOT.parents)]
     files = [pathlib.Path(folder, 'mcp', version, 'schema.json') for folder in folders if folder]
     file = next(filter(os.path.exists, files), None) or pytest.skip(
-        'the MCP schemas are missing; set COUNTERFOIL_VECTORS as CONTRIBUTING.md describes')
+        'the MCP schemas are missing; set COUNTERFOIL_VECTORS as tests/README.md describes')
     schema = json.loads(file.read_text())
     section = '$defs' if '$defs' in schema else 'definitions'
 
