@@ -4,8 +4,7 @@
 # ${NAME} and ${NAME:-default} insert environment variables; $${ is a literal ${.
 # Validate a file with `counterfoil config check FILE`.
 
-# The format of this file. It is required. `counterfoil config upgrade` converts a file from
-# a release that did not need it. Range: 2 to 2.
+# The format of this file. It is required. Range: 2 to 2.
 version: 2
 # Address of the data listener, which clients connect to. Port 0 picks a free port, printed
 # on the first line of output. Changing it requires a restart.

@@ -2,7 +2,7 @@
 #
 #   counterfoil serve --config examples/gitea.yaml
 #
-# Callers send their own Gitea token. docs/guide/sdks.md shows the Octokit setup.
+# Callers send their own Gitea token. docs/guide/clients.md shows the Octokit setup.
 # Set Gitea's ROOT_URL to the gateway's address, so that URLs in response bodies name the gateway.
 
 version: 2

@@ -2,7 +2,7 @@
 #
 #   counterfoil serve --config examples/stripe.yaml
 #
-# Callers send their own Stripe API key. docs/guide/sdks.md shows the SDK setup.
+# Callers send their own Stripe API key. docs/guide/clients.md shows the SDK setup.
 
 version: 2
 

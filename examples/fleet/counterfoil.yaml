@@ -13,7 +13,8 @@ upstreams:
 mcp_servers:
   tracker: {upstream: tracker}
 
-# Add each API's downstream_key or a probe, and retry jobs for longer than probe.settle. See docs/guide/outages.md.
+# Add each API's downstream_key or a probe, and retry jobs for longer than probe.settle.
+# See docs/guide/reconciliation.md#outages.
 actions:
   payments.create:
     route: POST /payments

@@ -1,4 +1,4 @@
-# Prometheus alert rules for a gateway scraped as job "counterfoil". See docs/guide/operating.md.
+# Prometheus alert rules for a gateway scraped as job "counterfoil". See docs/guide/audit.md#monitoring.
 groups:
   - name: counterfoil
     rules:

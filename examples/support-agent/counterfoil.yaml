@@ -81,7 +81,7 @@ actions:
   emails:
     route: POST /v1/emails
     upstream: api3
-    unique: {per: content, for: 10m, hold: 0s}   # then an unknown write's retry is sent, and may repeat it
+    unique: {per: content, for: 10m, hold: 0s}   # if the outcome is unknown, a retry after this wait is sent, and may write twice
     # Its fields: to, subject, body
     succeeded_when: [{status: 201, at: /id}]   # any other response below 400 is unknown
     # If such a response can report a failure, or the work ends later, adapt these:
@@ -114,7 +114,7 @@ actions:
       settle: 2m   # how long a write can take to appear
   create_issue:
     tool: gitlab/create_issue
-    unique: {per: content, for: 10m, hold: 0s}   # then an unknown write's retry is sent, and may repeat it
+    unique: {per: content, for: 10m, hold: 0s}   # if the outcome is unknown, a retry after this wait is sent, and may write twice
     # Its fields: project_id, title
     failed_when:   # an MCP SDK rejected the arguments, so a corrected call is sent
       - {at: /content/0/text, tool_error: "MCP error -32602: Input validation error: Invalid arguments for tool create_issue:*"}

@@ -41,7 +41,7 @@ reverse engineer the program to debug such modifications. These files of the sam
     counterfoil-{version}-source.tar.gz
     counterfoil-{version}-third-party-sources.tar
 
-The steps are in docs/reference/static-build.md of the first file.
+The steps are in docs/guide/installation.md of the first file.
 """
 
 

@@ -8,8 +8,8 @@ from harness.walk import blocks
 from vendors import Aws, OpenAI
 
 HERE = pathlib.Path(__file__).parent
-GUIDE = (ROOT / 'docs' / 'guide' / 'sdks.md').read_text()
-SHOWN = ['aws', 'octokit', 'openai', 'stripe']
+GUIDE = (ROOT / 'docs' / 'guide' / 'clients.md').read_text()
+SHOWN = ['openai', 'stripe']
 
 
 def test_the_snippets_are_the_tested_clients():

@@ -1,4 +1,4 @@
-"""Follows docs/guide/kubernetes.md on each store."""
+"""Follows the Kubernetes section of docs/guide/operating.md on each store."""
 import os
 import re
 import shlex
@@ -16,12 +16,17 @@ from harness.upstream import Hold, held
 from harness.waiting import eventually
 from harness.walk import section
 
-GUIDE = (ROOT / 'docs/guide/kubernetes.md').read_text()
+GUIDE = section((ROOT / 'docs/guide/operating.md').read_text(), 'Kubernetes')
+
+
+def scripts(heading):
+    """The `sh` blocks of a subsection."""
+    return re.findall(r'```sh\n(.*?)```', GUIDE.split(f'\n### {heading}\n')[1].split('\n### ')[0], re.S)
 
 
 def follow(cluster, heading, gateway=None):
     """Runs the commands of a section. Without a kubelet, nsenter replaces `kubectl exec`."""
-    [script] = re.findall(r'```sh\n(.*?)```', section(GUIDE, heading), re.S)
+    [script] = scripts(heading)
     if gateway:
         script = script.replace('kubectl -n counterfoil exec deploy/counterfoil --', shlex.join(gateway.enter))
     return cluster.shell(script)
@@ -38,11 +43,12 @@ def start_database(cluster, cleanup):
 
 @pytest.fixture(params=['sqlite', 'postgresql'])
 def pods(request, cluster, cleanup):
+    on_a_volume, on_postgresql = scripts('Choose a store')
     if request.param == 'sqlite':
-        follow(cluster, 'One gateway on a volume')
+        cluster.shell(on_a_volume)
     else:
         cluster.env['DATABASE_URL'] = start_database(cluster, cleanup)
-        follow(cluster, 'Several gateways on PostgreSQL')
+        cluster.shell(on_postgresql)
     follow(cluster, 'Create the master key')
     return cluster.pods('counterfoil', 1 if request.param == 'sqlite' else 2)
 
@@ -94,7 +100,7 @@ def test_a_task_survives_new_gateway_and_agent_pods(cluster, node, pods, api):
     assert '"obj_1"' in node.start(job).output()
     assert (proxy.ca(), agent.restart().send('/tickets')) == (ca, created)
     assert len(api.seen()) == 2
-    output = follow(cluster, 'Operate', gateway)
+    output = follow(cluster, 'Run commands', gateway)
     assert output.count('tickets.create') == 1 and 'http://127.0.0.1:8081/' in output, output
     os.kill(gateway.pid, signal.SIGTERM)
     gateway.output()

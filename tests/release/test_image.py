@@ -55,7 +55,8 @@ def test_has_only_the_program_and_roots(container, arch):
 
 
 def test_the_default_command_serves_a_mounted_file(container, upstream, tmp_path):
-    (tmp_path / 'gate.yaml').write_text(json.dumps({'upstreams': {'default': {'url': url(upstream)}}}))
+    (tmp_path / 'gate.yaml').write_text(json.dumps({
+        'version': 2, 'accounts': {'from': 'credential'}, 'upstreams': {'default': {'url': url(upstream)}}}))
     container.mount(tmp_path / 'gate.yaml', '/etc/counterfoil/gate.yaml')
     entrypoint, container.program = container.program, container.program + container.default_command
     check_serve(container, upstream)
@@ -71,8 +72,9 @@ def test_protects_writes(container, upstream):
 
 def test_is_a_central_gateway_and_its_agent(container, upstream, tmp_path):
     (tmp_path / 'gate.yaml').write_text(json.dumps({
-        'proxy': {'listen': '127.0.0.1:0'}, 'accounts': {'from': 'key'}, 'undeclared': 'record',
-        'upstreams': {'default': {'url': url(upstream), 'hosts': [HOST]}}, 'actions': {'pay': {'route': 'POST /pay'}}}))
+        'version': 2, 'proxy': {'listen': '127.0.0.1:0'}, 'accounts': {'from': 'key'}, 'undeclared': 'record',
+        'upstreams': {'default': {'url': url(upstream), 'hosts': [HOST]}},
+        'actions': {'pay': {'route': 'POST /pay', 'unique': {'per': 'task'}}}}))
     container.mount(tmp_path / 'gate.yaml', '/etc/counterfoil/gate.yaml')
     container.mount('/bin/busybox', '/agent/busybox')
     gateway, _ = serve(container, *container.default_command)

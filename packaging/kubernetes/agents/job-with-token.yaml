@@ -1,4 +1,5 @@
-# Like job.yaml, but with a service-account token instead of an API key: see docs/guide/workload-identity.md.
+# Like job.yaml, but with a service-account token instead of an API key.
+# See docs/guide/callers.md#workload-identity.
 apiVersion: batch/v1
 kind: Job
 metadata:

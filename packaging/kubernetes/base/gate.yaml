@@ -1,4 +1,4 @@
-# To upgrade a running gateway, keep its own file: see docs/guide/kubernetes.md#upgrade.
+# To upgrade a running gateway, keep its own file: see docs/guide/upgrade.md.
 version: 2
 
 # Replace these settings with those of the file that you drilled.

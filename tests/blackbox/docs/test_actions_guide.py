@@ -1,4 +1,4 @@
-"""Both actions.md pages and examples/actions.yaml: what they show is what the gate does."""
+"""docs/guide/actions.md and examples/actions.yaml: what they show is what the gate does."""
 import json
 import re
 import subprocess

@@ -9,7 +9,7 @@ SOURCE = ROOT / 'src'
 
 
 @pytest.mark.every_case
-@pytest.mark.parametrize('page', ['ARCHITECTURE.md', 'internals/stored-v1.md'])
+@pytest.mark.parametrize('page', ['ARCHITECTURE.md', 'internals/formats.md'])
 def test_named_files_exist(page):
     text = (ROOT / 'docs' / page).read_text()
     assert [file for file in re.findall(r'`(\w+/[\w/]+\.[ch])`', text)

@@ -16,7 +16,7 @@ def test_the_examples(start_gate, sandbox, tmp_path):
     (tmp_path / 'node_modules' / 'counterfoil').symlink_to(ROOT / 'bindings' / 'npm')
     steps = blocks((ROOT / 'docs' / 'guide' / 'clients.md').read_text().partition('## From Python')[2], 'try')
     examples, outputs = steps[0::2], steps[1::2]
-    assert {language for language, _ in examples} == {'python', 'javascript'} and len(examples) == len(outputs) == 3
+    assert {language for language, _ in examples} == {'python', 'javascript'} and len(examples) == len(outputs) == 2
     for (language, code), (_, shown) in zip(examples, outputs):
         program = tmp_path / ('example.py' if language == 'python' else 'example.mjs')
         program.write_text(code.replace('127.0.0.1:8080', f'127.0.0.1:{gate.port}'))

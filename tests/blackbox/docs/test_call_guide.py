@@ -14,5 +14,5 @@ def test_the_walk_through(start_gate, sandbox, tmp_path, monkeypatch):
     def localised(text):
         return text.replace('127.0.0.1:8080', f'127.0.0.1:{gate.port}')
     document = localised((GUIDES / 'clients.md').read_text().partition('## From Python')[0])
-    assert walk(document, localised, tmp_path) == 5
-    assert sandbox.kinds()['tickets'] == 2
+    assert walk(document, localised, tmp_path) == 1
+    assert sandbox.kinds()['tickets'] == 1

@@ -1,13 +1,11 @@
 """The recipes of docs/guide/choose-a-key.md, with the page's files and code. Effects are counted at the upstream."""
 import contextlib
-import email.utils
 import functools
 import importlib
 import itertools
 import json
 import re
 import shlex
-import time
 import types
 from concurrent.futures import ThreadPoolExecutor
 
@@ -15,7 +13,7 @@ import pytest
 import yaml
 
 from harness.gate import ROOT, command
-from harness.upstream import Hold, answer, behaviour, drop, held
+from harness.upstream import Hold, answer, drop, held
 from harness.waiting import eventually
 from harness.walk import blocks, section
 
@@ -345,33 +343,3 @@ def test_job_pays_three_instalments_wherever_it_crashes(recipe, run_job, upstrea
         mark = upstream.mark()
         run_job(shop, 'pay_instalments', crash_after)
         assert upstream.effects('/v1/payments', mark) == 3, crash_after
-
-
-def test_lost_mail_is_found_by_its_marker_and_not_another_tasks(recipe, upstream):
-    def mails():
-        return [{'id': f'm{n}', **seen.json()} for n, seen in enumerate(upstream.seen()) if seen.method == 'POST']
-
-    def serve(exchange):
-        if exchange.request.method == 'POST':
-            return drop()(exchange)
-        return document(200, data=[mail for mail in mails() if mail['reference'] in exchange.request.target])(exchange)
-
-    shop = recipe('Recover a lost response')
-    upstream.always('/v1/mails', behaviour(serve))
-    for task, attempt in itertools.product('AB', '12'):
-        shop.result('/v1/mails', task, attempt, to='billing@example.com')
-        assert (shop.last.status, shop.last.json()['id']) == (201, mails()[-1]['id'])
-    assert len(mails()) == 2
-
-
-def test_missing_mail_is_sent_without_a_retry(recipe, upstream, clock, monkeypatch):
-    shop = recipe('Recover a lost response', clock.env)
-    upstream.plan('/v1/mails', answer(503, works=False))
-    upstream.always('/v1/mails', behaviour(lambda exchange: (
-        document(200, data=[]) if exchange.request.method == 'GET' else document(201, id='m1'))(exchange)))
-    shop.result('/v1/mails', 'A', to='billing@example.com')
-    assert shop.last.status == 503 and 'You can go on' in shop.last.json()['message']
-    monkeypatch.setattr(upstream, 'date', lambda: email.utils.formatdate(time.time() + 121, usegmt=True))
-    clock.advance_stored(121)
-    shop.wait_state(shop.last.operation, 'completed')
-    assert [seen.is_effect for seen in upstream.seen() if seen.method == 'POST'] == [False, True]

@@ -117,7 +117,9 @@ def test_business_key_and_fingerprint(open_shop):
         'A form body instead of JSON': [{'body': 'invoice_id=INV-7&amount=49&memo=May',
                                          **header('Content-Type', 'application/x-www-form-urlencoded')}],
     }
-    for case, result in rows('The next payment has') + rows('The next payment for `INV-7` has'):
+    for case, result in [*rows('The next payment has'), *rows('The next payment for `INV-7` has'),
+                         ('A final slash in its path', 'Replayed'),
+                         ('Another `Accept-Language`, `X-Correlation-Id` or `X-Timestamp`', 'Replayed')]:
         shop.begin('payments')
         shop.expect('Sent', keyed=True)
         named_headers = [header(name, 'another') for name in re.findall('`(.*?)`', case)]
@@ -131,6 +133,9 @@ def test_outcomes(open_shop):
     for case, _, result in rows('The response'):
         action, status, body = re.fullmatch(r'`(\w+)`: `(\d+) (.*)`', case).groups()
         cases.append((action, respond(status, body), result))
+    page = respond('200', '<h1>Maintenance</h1>')
+    cases += [('payments', page, '503 `outcome-unknown`'), ('payments', respond('201', '{"id": 1}'), 'Replayed'),
+              ('refunds', respond('204'), 'Replayed')]
     for action, response, result in cases:
         shop.begin(action, response)
         shop.expect('Sent')
@@ -147,8 +152,8 @@ def test_callers(open_shop, same_user):
 
     pairs = {
         'Another API key of the same account': [({}, shop.api_key('shop'))],
-        'An API key of another account': [({}, shop.api_key('other'))],
-        'An API key that is bound to another task': [({}, shop.api_key('shop', task='another'))],
+        'An API key of another account, or one bound to another task': [({}, shop.api_key('other')),
+                                                                        ({}, shop.api_key('shop', task='another'))],
         'Another bearer token or session cookie': [({}, header('Authorization', 'Bearer second')),
                                                    ({}, header('Cookie', 'session=b'))],
         'Another routing or analytics cookie': [({}, header('Cookie', 'session=a; AWSALB=1; _ga=2'))],
@@ -160,13 +165,16 @@ def test_callers(open_shop, same_user):
         for first, second in pairs[case]:
             shop.begin('payments')
             shop.expect('Sent', **first)
-            shop.expect(results[same_user], **second)
+            shop.expect(results[same_user].replace('403', '403 `other-caller`'), **second)
 
 
 def test_tasks_and_attempts(open_shop):
     shop = open_shop()
     shop.begin('pulls')
-    for _, task, attempt, title, branch, result in rows('Step'):
+    steps = [(*row[1:], 'main') for row in rows('Step')]
+    steps += [('A', '2', 'Repair', 'Replayed', 'main'), ('A', '3', 'Fix', '422 `request-differs`', 'beta'),
+              ('', '', 'Fix', '422 `business-key-missing`', 'main')]
+    for task, attempt, title, result, branch in steps:
         shop.expect(result, json.dumps({'title': title, 'branch': branch}),
                     {'Counterfoil-Task': task, 'Counterfoil-Attempt': attempt})
 
@@ -176,20 +184,24 @@ def test_tasks_and_attempts(open_shop):
 def test_idempotency_keys(open_shop, route, undeclared):
     shop = open_shop(undeclared=undeclared)
     requests = {
-        'and content': [{}],
-        'from another account': [shop.api_key('other')],
-        'and another body': [fields()],
-        'and another body, URL or tenant header': [fields(), {'suffix': '?notify=1'}, header('X-Shop', 'another')],
-        'and another unknown header such as `X-Worker`': [header('X-Worker', 'another')],
-        'and another bearer token': [header('Authorization', 'Bearer second')],
+        'The same content': [{}],
+        'Another account': [shop.api_key('other')],
+        'Another body': [fields()],
+        'Another body, URL or tenant header': [fields(), {'suffix': '?notify=1'}, header('X-Shop', 'another')],
+        'Another unknown header': [header('X-Worker', 'another')],
+        'Another bearer token': [header('Authorization', 'Bearer second')],
         'No idempotency key': [header('Idempotency-Key', None)],
     }
-    for first, case, result in rows('The first ticket'):
+    lost = 'Is unknown without a response'
+    for first, case, result in [
+            *rows('The first ticket'), ('Succeeded', 'No idempotency key', '400 `key-missing`'),
+            ('Succeeded', 'A new idempotency key', 'Sent'), ('Succeeded', 'Another account', 'Sent'),
+            (lost, 'A new idempotency key', 'Sent'), (lost, 'Another body', '422 `key-reused`')]:
         for response in responses(first.replace('Succeeded', '201')):
             requests['A new idempotency key'] = [header('Idempotency-Key', str(uuid.uuid4()))]
             shop.begin(route, response)
             shop.expect('Sent', keyed=True)
-            for request in requests[re.sub('The same idempotency key,? ', '', case)]:
+            for request in requests[case]:
                 shop.expect('Sent' if route == 'emails' and 'key-missing' in result else result, keyed=True, **request)
 
 

@@ -1,4 +1,4 @@
-"""The README, the tutorial and the two starting guides, followed with only the program."""
+"""The README, the tutorial and the guide for agents, followed with only the program."""
 import contextlib
 import json
 import re
@@ -6,7 +6,6 @@ import shlex
 import subprocess
 
 import pytest
-import yaml
 
 from harness.gate import BINARY, ROOT, command
 from harness.ports import reserve
@@ -61,8 +60,8 @@ def serving(arguments, project, listen):
 
 @pytest.mark.parametrize('drills', [False, pytest.param(True, marks=pytest.mark.slow)])
 def test_the_tutorial_pays_once(sandbox, project, drills):
-    # Shows that the file of `init` passes a strict drill, serves a central gateway unchanged, and survives an outage.
-    page = (read(TUTORIAL, sandbox) + read(GUIDES / 'outages.md', sandbox)).replace(':8082', f':{reserve()}')
+    # Shows that the file of `init` passes a strict drill, and serves a central gateway unchanged.
+    page = read(TUTORIAL, sandbox).replace(':8082', f':{reserve()}')
 
     def follow(heading):
         assert walk(section(page, heading), in_terminal, project, timeout=180) == 1
@@ -76,7 +75,6 @@ def test_the_tutorial_pays_once(sandbox, project, drills):
     serve = first_script(section(page, '4. Deploy')).removeprefix('counterfoil ')
     with serving(serve, project, f'127.0.0.1:{reserve()}'):
         assert follow('4. Deploy') == ['INV-1', 'INV-2', 'INV-7']
-        assert follow('Try an outage') == ['INV-1', 'INV-2', 'INV-7', 'INV-8', 'INV-9']
     assert (project / 'counterfoil.yaml').read_text() == file
 
 
@@ -130,30 +128,18 @@ def test_the_readme_installs_as_the_guide_does():
     assert first_script((GUIDES / 'installation.md').read_text()).startswith(commands)
 
 
-def test_declare_your_writes(sandbox, project):
-    # Shows that three invoices are paid once each, despite a timeout and a changed amount.
-    assert (walk(read(GUIDES / 'run.md', sandbox), in_terminal, project), sandbox.kinds()['payments']) == (5, 3)
+def test_protect_an_agent(sandbox, project):
+    # Shows that two invoices are paid once each, despite a timeout and a changed amount.
+    assert (walk(read(GUIDES / 'agents.md', sandbox), in_terminal, project), sandbox.kinds()['payments']) == (4, 2)
 
 
-def test_protect_your_api(sandbox, project):
-    # Shows that the page's own `serve` command, on free ports, turns five requests into two tickets.
-    listen = f'127.0.0.1:{reserve()}'
-    page = read(GUIDES / 'protect-your-api.md', sandbox).replace('127.0.0.1:8080', listen)
-    shell(first_script(page).splitlines()[0], project)
-    (project / 'gate.yaml').write_text(starter := read(project / 'gate.yaml', sandbox))
-    assert yaml.safe_load(re.sub(r'projects/\w+', 'projects/5f0c2a71be04d913', starter)) == \
-        yaml.safe_load(blocks(page, 'config')[0][1])
-    with serving(re.search(r'^counterfoil (serve .*) &$', page, re.M)[1], project, listen):
-        assert walk(page, in_terminal, project) == 7
-    assert sandbox.kinds()['tickets'] == 2
-
-
-def test_protect_your_api_probe(sandbox, start_gate):
-    # Shows that the page's probe recovers a payment for a client with further fields and no idempotency key.
-    gate = start_gate(None, blocks(read(GUIDES / 'protect-your-api.md', sandbox), 'config')[-1][1])
-    headers = [('Counterfoil-Key', gate.key('shop', 'desk')['key'])]
-    payment = {'invoice_id': 'INV-1', 'amount': 4900, 'currency': 'EUR'}
-    sandbox.fault('drop')
-    responses = [gate.post('/v1/payments', None, json=payment, headers=headers) for _ in range(2)]
-    assert (responses[-1].status, responses[-1].json()['invoice_id']) == (201, 'INV-1')
-    assert sandbox.kinds()['payments'] == 1
+def test_a_task_stops_a_reworded_ticket(sandbox, project):
+    # Shows that the commands under "Tasks and steps" open one ticket for a case, however the agent words it.
+    (project / 'agent').write_text(f"""#!/bin/sh
+curl -fsS {sandbox.url}/v1/tickets --json '{{"project": "apollo", "title": "'$$'", "body": "'$$'"}}'
+""")
+    (project / 'agent').chmod(0o755)
+    commands = first_script(section((GUIDES / 'agents.md').read_text(), 'Tasks and steps'))
+    shell(in_terminal(commands.replace('api.test.example', f'127.0.0.1:{sandbox.port}')), project)
+    shell(commands.splitlines()[-1], project)
+    assert sandbox.kinds()['tickets'] == 2  # one is from `init`

@@ -31,21 +31,22 @@ def test_walk_through(start_gate, sandbox, read, tmp_path, scheme):
     options = re.search(r'^counterfoil serve --config counterfoil.yaml (.*)', guide, re.M)[1].split()
     start_gate(config=blocks(guide, 'config')[0][1], options=options, data=tmp_path / 'counterfoil-data')
     if scheme == 'https':
-        assert walk(section(read('guide/operating.md'), "Replace the proxy's CA"), str, tmp_path) == 1
-    assert (walk(guide, str, tmp_path), sandbox.kinds()['payments']) == (2, 1)
+        assert walk(section(guide, 'Deploy it'), str, tmp_path) == 1
+    assert (walk(section(guide, 'Start an agent'), str, tmp_path), sandbox.kinds()['payments']) == (2, 1)
 
 
-def test_stored_credential(start_gate, upstream, read):
+def test_stored_credential(start_gate, upstream):
     # Shows that an agent can neither pay twice with the credential, nor use it for another write.
-    settings = yaml.safe_load(blocks(read('guide/fleet.md'), 'config')[1][1])
+    settings = yaml.safe_load((ROOT / 'examples/fleet/counterfoil.yaml').read_text())
+    settings['upstreams']['tracker']['url'] = f'http://127.0.0.1:{reserve()}/mcp'
     settings['upstreams']['default'].update(url=upstream.url, hosts=['api.example.test'])
     settings['proxy'] = {'listen': f'127.0.0.1:{reserve()}'}
     gate = start_gate(config=yaml.safe_dump(settings))
     gate.operator('/api/secrets/shop_token', 'PUT', {'value': 'token-of-the-shop'})
     agent = Proxy(gate, settings).agent()
-    assert [agent.send(path, invoice_id='A') for path in ('/v1/payments', '/v1/payments', '/v1/tokens')] == [
+    assert [agent.send(path, invoice_id='A') for path in ('/payments', '/payments', '/tokens')] == [
         'obj_1', 'obj_1', 'undeclared']
-    agent.send('/v1/payments?invoice_id=B', invoice_id='A')
+    agent.send('/payments?invoice_id=B', invoice_id='A')
     assert [seen.get('Authorization') for seen in upstream.seen()] == ['Bearer token-of-the-shop']
 
 

@@ -5,14 +5,16 @@ import pytest
 import yaml
 
 from harness.gate import BINARY, ROOT, command
-from harness.walk import blocks, walk
+from harness.walk import blocks, section, walk
 
 DOCS = ROOT / 'docs'
 PAGES = sorted([*ROOT.glob('*.md'), *DOCS.rglob('*.md'), *ROOT.glob('examples/*.md'),
-                *ROOT.glob('examples/*/README.md'), *ROOT.glob('bindings/*/README.md')])
+                *ROOT.glob('examples/*/README.md'), *ROOT.glob('bindings/*/README.md'), ROOT / 'tests/README.md'])
 ALERTS = ROOT / 'examples' / 'prometheus' / 'alerts.yml'
 # Marked `config` or not. A drill scenario starts with `name`, and Prometheus's file with `scrape_configs`.
 SHOWN_CONFIGURATION = re.compile(r'^```yaml(?: config)?\n(?!name:|scrape_configs:)(.*?)^```$', re.M | re.S)
+NAMED_PAGE = re.compile(r'(?:"([^"]{1,60})" in )?(?:(?<!\w/)|(?<=/counterfoil/))\b'
+                        r'((?:docs|guide|reference|internals|examples)/[\w/-]+\.md)(?:#([\w-]+))?')
 CONFIGURATIONS = {
     **{f'{page.relative_to(ROOT)}-{number}': text for page in PAGES
        for number, text in enumerate(SHOWN_CONFIGURATION.findall(page.read_text()), 1)},
@@ -35,10 +37,14 @@ def links(page):
         yield (page.parent / path).resolve() if path else page, fragment
 
 
+def anchor(heading: str) -> str:
+    return re.sub(r'[^\w -]', '', heading.lower()).replace(' ', '-')
+
+
 def anchors(page):
     """The fragments that GitHub generates for a page's headings."""
     headings = re.findall(r'^#+ (.*)$', prose(page), re.M)
-    return {re.sub(r'[^\w -]', '', heading.lower()).replace(' ', '-') for heading in headings}
+    return set(map(anchor, headings))
 
 
 def test_linked_files_exist():
@@ -60,13 +66,34 @@ def test_the_index_has_every_page():
     assert (index, '') in links(ROOT / 'README.md')
 
 
+def named_pages(source: str) -> set[tuple[str, str]]:
+    """(path, fragment) of each page that a source file names. A quoted heading counts as a fragment."""
+    text = re.sub(r'(?<!\\)"(?:\s|\\\n)*"', '', source)  # adjacent C literals
+    text = re.sub(r'\\n|\s*\n\s*(?:[#*] )?', ' ', text).replace('\\"', '"')
+    return {(page if page.startswith(('docs/', 'examples/')) else f'docs/{page}', fragment or anchor(heading))
+            for heading, page, fragment in NAMED_PAGE.findall(text)}
+
+
+def test_every_way_to_name_a_page_is_found():
+    # Shows that the next test sees each form, and no URL of another project.
+    source = r'''puts("see \"Remote "
+                      "servers\"\n" "in docs/guide/"
+                      "mcp.md, guide/drill.md#reports or https://example.com/docs/guide/other.md");
+                 # See "Names" in
+                 # docs/ARCHITECTURE.md, examples/tickets.md and /usr/share/doc/counterfoil/docs/README.md.'''
+    assert named_pages(source) == {('docs/guide/mcp.md', 'remote-servers'), ('docs/guide/drill.md', 'reports'),
+                                   ('docs/ARCHITECTURE.md', 'names'), ('examples/tickets.md', ''),
+                                   ('docs/README.md', '')}
+
+
 def test_pages_named_in_the_program_and_packages_exist():
     # Shows that messages, examples and client packages send nobody to a page or heading that has moved.
-    files = [file for folder in ('src', 'console', 'examples', 'profiles', 'packaging', 'bindings', 'docs/man')
-             for file in (ROOT / folder).rglob('*') if file.is_file() and file.suffix != '.pyc']
-    named = {(page.decode(), fragment.decode()): file.name for file in [*files, ROOT / 'tools/run']
-             for page, fragment in re.findall(rb'(?<!\w/)(docs/[\w/-]+\.md)(?:#([\w-]+))?', file.read_bytes())}
-    assert ('docs/guide/drill.md', '') in named
+    folders = 'src', 'include', 'console', 'examples', 'profiles', 'packaging', 'bindings', 'docs/man'
+    files = [file for folder in folders for file in (ROOT / folder).rglob('*')
+             if file.is_file() and file.suffix != '.pyc' and b'md' in file.read_bytes()]
+    named = {place: file.name for file in [*files, ROOT / 'tools/run']
+             for place in named_pages(file.read_text(errors='replace'))}
+    assert {('docs/guide/drill.md', ''), ('docs/guide/actions.md', 'caps')} <= named.keys()
     assert {(page, fragment): file for (page, fragment), file in named.items()
             if not (ROOT / page).exists() or fragment and fragment not in anchors(ROOT / page)} == {}
 
@@ -124,7 +151,7 @@ def test_states_outcomes_and_advice_are_documented(gate):
 def test_alerts_use_exported_metrics(gate):
     # Shows that the gateway exports every series in the alert rules and the monitoring guide.
     [group] = yaml.safe_load(ALERTS.read_text())['groups']
-    text = ' '.join(rule['expr'] for rule in group['rules']) + prose(DOCS / 'guide' / 'operating.md')
+    text = ' '.join(rule['expr'] for rule in group['rules']) + prose(DOCS / 'guide' / 'audit.md')
     names = set(re.findall(r'counterfoil_[a-z_]+(?:\{[^}]*\})?', text))
     assert {'counterfoil_operations_needing_operator', 'counterfoil_store_failures_total'} <= names
     metrics = gate.operator('/metrics').body.decode()
@@ -136,5 +163,5 @@ def test_an_auditor_key_scrapes_metrics(start_gate, upstream, tmp_path):
     # Shows that the monitoring guide's commands work.
     (tmp_path / 'counterfoil').symlink_to(BINARY)
     gate = start_gate(upstream, data=tmp_path / 'counterfoil-data')
-    guide = (DOCS / 'guide' / 'operating.md').read_text().partition('\n## Monitoring')[2]
+    guide = section((DOCS / 'guide' / 'audit.md').read_text(), 'Monitoring')
     assert walk(guide, lambda text: text.replace(':8081', f':{gate.admin_port}'), tmp_path) == 1

@@ -6,6 +6,7 @@ import subprocess
 import pytest
 
 from harness.gate import BINARY, ROOT
+from harness.walk import section
 
 DOCS = ROOT / 'docs'
 
@@ -52,13 +53,16 @@ def test_each_command_shows_its_options():
     assert page.count('| `--admin URL` | admin listener URL') == 1
     sections = dict(re.findall(r'^### (.*?)\n(.*?)(?=^###? )', page, re.M | re.S))
     commands = dict(re.findall(r'^\.SS (.*?)\n(.*?)(?=^\.S[SH] )', manual, re.M | re.S))
-    assert 'op list' in commands
+    common = re.findall(r'^\| `(--\S+?)`? ', section(page, 'Common options'), re.M)
+    assert 'op list' in commands and '--json' in common
     for name, text in commands.items():
-        listed = ' '.join(re.findall(r'^\| `--\S+|^\[Common options.*', sections[name], re.M))
+        shared = re.search(r'^Options: those of `(.*)`', sections[name], re.M)
+        listed = ' '.join(re.findall(r'^\| `--\S+|^\[Common options.*', sections[shared[1] if shared else name], re.M))
+        listed = listed.replace(': all.', ' ' + ' '.join(common))
         assert sorted(re.findall(r'--[\w-]+', listed)) == sorted(re.findall(r'^\.B (--[\w-]+)', text, re.M)), name
 
 
-@pytest.mark.parametrize('page', ['docs/reference/configuration.md', 'docs/reference/cli.md'])
+@pytest.mark.parametrize('page', ['docs/reference/configuration.md', 'docs/man/counterfoil.1'])
 def test_the_version_2_file_of_a_generated_page_is_valid(page, tmp_path):
     files = re.findall(r'^version: 2\n(?:.*:.*\n)+', (ROOT / page).read_text(), re.M)
     assert files

@@ -1,6 +1,5 @@
 """docs/guide/upgrade.md against the program.
 
-The guide's `sh example` block writes its files. Its `sh earlier` blocks show what an earlier release did.
 The blocks `sh accept`, `sh hold` and `sh debian` apply only to some readers, and have their own tests.
 """
 import json
@@ -14,7 +13,7 @@ import yaml
 
 from harness.gate import BINARY, ROOT, command
 from harness.mcp import SERVER
-from harness.walk import OPERATION, section, shell, walk
+from harness.walk import OPERATION, blocks, section, shell, walk
 from upgrade import conftest as upgrade
 
 from . import test_first_steps as first_steps
@@ -22,11 +21,23 @@ from .test_first_steps import in_terminal, read
 
 project, release_0_10_0 = first_steps.project, upgrade.release_0_10_0
 
+PAY = r'''curl -sS URL/v1/payments --json "{\"invoice_id\": \"$1\", \"amount\": $2, \"currency\": \"EUR\"}"'''
+VERSION_1 = """\
+undeclared: record
+accounts: {from: project}
+upstreams:
+  default: {url: "http://HOST", hosts: ["HOST"]}
+actions:
+  payments: {route: POST /v1/payments, unique: {by: [invoice_id]}}
+"""
+
 
 @pytest.fixture
 def guide(sandbox, project):
     text = read(ROOT / 'docs/guide/upgrade.md', sandbox)
-    shell(scripts(text, 'example'), project)
+    (project / 'pay.sh').write_text(PAY.replace('URL', sandbox.url))
+    (project / 'counterfoil.yaml').write_text(VERSION_1.replace('HOST', f'127.0.0.1:{sandbox.port}'))
+    (project / 'agent.yaml').write_text(blocks(text, 'config')[0][1])
     host = project.parent / '.cursor/mcp.json'
     host.parent.mkdir()
     host.write_text(json.dumps({'mcpServers': {'shop': {'command': sys.executable, 'args': [str(SERVER)]}}}))
@@ -44,21 +55,42 @@ def link_program(project, program):
     (project / 'counterfoil').symlink_to(program.resolve())
 
 
+def follow(guide, heading, project):
+    return walk(section(guide, heading), in_terminal, project)
+
+
+def pay(file, invoice, project):
+    return shell(f'counterfoil run --config {file} -- sh pay.sh {invoice} 4900', project)
+
+
 def test_the_commands_print_what_is_shown(guide, sandbox, project):
-    # Shows that the steps work on a store without writes, where each invoice is paid for the first time.
-    shell(in_terminal('counterfoil mcp install --yes --config tools.yaml\n'
-                      'counterfoil run --config tools.yaml -- true'), project)
-    assert (walk(guide, in_terminal, project), sandbox.kinds()['payments']) == (6, 2)
+    # Shows that the steps work on this release's own store, and that the converted file pays an invoice once.
+    assert follow(guide, 'From version 1', project) == 2
+    shell(in_terminal('counterfoil mcp install --yes --config tools.yaml'), project)
+    first = pay('counterfoil.yaml', 'INV-1', project)
+    assert follow(guide, 'From 0.10.0', project) == 2
+    assert (pay('counterfoil.yaml', 'INV-1', project), sandbox.kinds()['payments']) == (first, 1)
 
 
 @pytest.mark.long
-def test_the_steps_keep_the_writes_of_0_10_0(guide, sandbox, project, release_0_10_0):
+@pytest.mark.parametrize('version', [1, 2])
+def test_the_steps_keep_the_writes_of_0_10_0(guide, sandbox, project, release_0_10_0, version):
     # Shows that neither invoice is paid again, and that the earlier release then refuses the store.
     link_program(project, release_0_10_0)
-    shell(scripts(guide, 'earlier') + 'counterfoil mcp install --yes --config tools.yaml', project)
-    assert sandbox.kinds()['payments'] == 2
+    if version == 2:
+        follow(guide, 'From version 1', project)
+    options = re.search(r'replaces `(.*?)`', guide)[1]
+    first = [pay('counterfoil.yaml', 'INV-1', project),
+             shell(f'counterfoil run {options} -- sh pay.sh INV-2 4900', project)]
+    shell('counterfoil mcp install --yes --config tools.yaml', project)
     link_program(project, BINARY)
-    assert (walk(guide, in_terminal, project), sandbox.kinds()['payments']) == (6, 2)
+    if version == 1:
+        follow(guide.replace('--config counterfoil.yaml', '--data counterfoil-data'), 'From 0.10.0', project)
+        follow(guide, 'From version 1', project)
+    else:
+        follow(guide, 'From 0.10.0', project)
+    assert [pay('counterfoil.yaml', 'INV-1', project), pay('agent.yaml', 'INV-2', project)] == first
+    assert sandbox.kinds()['payments'] == 2
 
     command('stop', '--data', project / 'counterfoil-data')
     link_program(project, release_0_10_0)
@@ -76,14 +108,13 @@ def test_accepting_a_file_and_ending_a_hold(guide, sandbox, project, release_0_1
     shell(f"curl -sS -X PUT {url}/faults --json '{{\"fault\": \"reset\"}}'")
     lost = OPERATION.search(shell(f'counterfoil run {options} -- sh pay.sh INV-1 4900', project))[0]
     link_program(project, BINARY)
-    shell(re.search(r'^cat > agent.yaml.*?^END$', guide, re.M | re.S)[0], project)
-    pay = 'counterfoil run --config agent.yaml -- sh pay.sh INV-1 4900 2>&1'
+    retry = 'counterfoil run --config agent.yaml -- sh pay.sh INV-1 4900 2>&1'
 
     accept = re.compile(r'config accept \w+')
-    shell(accept.sub(accept.search(shell(f'! {pay}', project))[0], scripts(guide, 'accept')), project)
-    assert ('upgrade-hold' in shell(pay, project), sandbox.kinds()['payments']) == (True, 0)
+    shell(accept.sub(accept.search(shell(f'! {retry}', project))[0], scripts(guide, 'accept')), project)
+    assert ('upgrade-hold' in shell(retry, project), sandbox.kinds()['payments']) == (True, 0)
     shell(OPERATION.sub(lost, scripts(guide, 'hold')), project)
-    assert ('"pay_1"' in shell(pay, project), sandbox.kinds()['payments']) == (True, 1)
+    assert ('"pay_1"' in shell(retry, project), sandbox.kinds()['payments']) == (True, 1)
 
 
 @pytest.mark.skipif(not shutil.which('dpkg-deb'), reason='needs dpkg-deb')
@@ -102,6 +133,6 @@ def test_the_debian_steps_let_the_package_upgrade(guide, project):
                               env={'DPKG_ROOT': str(root), 'PATH': '/usr/bin:/bin'}).returncode == 0
 
     assert not may_upgrade()
-    steps = scripts(section(guide, 'The Debian package'), 'debian')
+    steps = scripts(guide, 'debian')
     shell(steps.replace('sudo ', '').replace('/etc/', f'{root}/etc/'), project)
     assert may_upgrade() and 'payments' in yaml.safe_load(file.read_text())['actions']

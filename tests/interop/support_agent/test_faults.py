@@ -4,7 +4,7 @@ import re
 import pytest
 
 from harness.walk import section
-from support_agent.agents import (API_OF, DIRECT, FAULTS, GUIDE, SETUPS, Agent, id_of, patient_settings,
+from support_agent.agents import (API_OF, DIRECT, FAULTS, README, SETUPS, Agent, id_of, patient_settings,
                                   quick_settings)
 
 SDKS = ['vercel', 'openai']
@@ -12,7 +12,7 @@ WITHOUT_ID = [tool for tool in API_OF if tool != 'refund']
 FINISHED = ['refund', 'post_message']
 REWORDED = 'We paid back'
 ORDER = 'O-1'
-# For each fault: its row in the guide's table, and the effects of the five writes with the file.
+# For each fault: its row in the README's table, and the effects of the five writes with the file.
 SCRIPTED = {
     'timeout': ('Timeout after the work', [1, 1, 1, 1, 1]),
     'error-after': ('500 after the work', [1, 1, 2, 1, 2]),
@@ -25,7 +25,7 @@ SCRIPTED = {
 
 def shown_table(setup):
     """The duplicated and lost writes of each row."""
-    rows = re.findall(r'^\| (.*) \|$', section(GUIDE.read_text(), 'What the file stops').replace('*', ''), re.M)[2:]
+    rows = re.findall(r'^\| (.*) \|$', section(README.read_text(), 'What the file stops').replace('*', ''), re.M)[2:]
     return {name: tuple(map(int, cells[SETUPS.index(setup)].split(' / ')))
             for name, *cells in (row.split(' | ') for row in rows)}
 
@@ -45,7 +45,7 @@ def faults_of(agent, tool, fault):
 @pytest.mark.parametrize('setup', SETUPS)
 @pytest.mark.parametrize('sdk', SDKS)
 def test_scripted_model(shell, apis, sdk, setup, fault):
-    # Shows that a row of the guide's table is what the APIs count after the example's script, with no operator.
+    # Shows that a row of the README's table is what the APIs count after the example's script, with no operator.
     row, with_file = SCRIPTED[fault]
     agent = Agent(shell, apis, sdk, None if setup == DIRECT else quick_settings())
     for tool, api in API_OF.items():

@@ -1,4 +1,4 @@
-"""The commands and the code of docs/guide/agents.md."""
+"""The commands of the example's README, and the code of docs/guide/agents.md."""
 import json
 import re
 import shutil
@@ -7,10 +7,10 @@ import yaml
 
 from harness.gate import ROOT
 from harness.walk import blocks, expected_pattern, section
-from support_agent.agents import GUIDE, example_settings, quick_settings, settings_of
+from support_agent.agents import GUIDE, README, example_settings, quick_settings, settings_of
 from workers.programs import output
 
-STEPS = [text for _, text in blocks(GUIDE.read_text(), 'try')]
+STEPS = [text for _, text in blocks(README.read_text(), 'try')]
 # For each choice of step: a mail, the same mail again, and one in other words.
 CALLS = '''
 for (const [index, body] of ['Refunded', 'Refunded', 'Paid back'].entries()) {
@@ -25,7 +25,7 @@ def written_settings(shell):
 
 
 def test_commands_lead_to_the_examples_file(shell, apis):
-    # Shows that each command prints what the guide says, and that the example's file is the one that init writes.
+    # Shows that each command prints what the README says, and that init writes the example's file.
     file = shell.home / 'counterfoil.yaml'
     file.write_text('')
     for command, shown in zip(STEPS[0::2], STEPS[1::2], strict=True):

@@ -15,7 +15,7 @@ OUTAGE_SECONDS = 300
 def test_retries_outlast_settle(shell):
     # Shows that each example still retries after a five-minute outage and the default `settle`.
     reference = (ROOT / 'docs/reference/configuration.md').read_text()
-    settle_seconds = 60 * int(re.search(r'`actions\.\*\.probe\.settle`.*default (\d+)m\.', reference)[1])
+    settle_seconds = 60 * int(re.search(r'`actions\.\*\.probe\.settle`.*default (\d+)m\)', reference)[1])
     script = "import('./retries.mjs').then((policies) => console.log(JSON.stringify(policies)))"
     policies = json.loads(output(shell, installed('node'), '-e', script))
     bullmq, temporal = policies['bullmqRetries'], policies['temporalRetries']

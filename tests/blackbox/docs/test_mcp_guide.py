@@ -1,16 +1,15 @@
-"""The commands of docs/guide/troubleshooting.md and docs/guide/mcp.md."""
+"""The commands of docs/guide/mcp.md."""
 import json
-import re
 import sys
 
 import pytest
 
 from harness.gate import BINARY, ROOT, command
 from harness.mcp import SERVER, Client, operation, outcome, text
-from harness.walk import blocks, shell, walk
+from harness.walk import blocks, walk
 
-# These would lead to the developer's own gateway, proxy or MCP hosts, or change pay.sh.
-PERSONAL = ('COUNTERFOIL_DATA', 'COUNTERFOIL_KEY', 'HTTP_PROXY', 'http_proxy', 'ALL_PROXY', 'all_proxy', 'API', 'TOKEN',
+# These would lead to the developer's own gateway, proxy or MCP hosts.
+PERSONAL = ('COUNTERFOIL_DATA', 'COUNTERFOIL_KEY', 'HTTP_PROXY', 'http_proxy', 'ALL_PROXY', 'all_proxy',
             'XDG_CONFIG_HOME', 'XDG_DATA_HOME', 'CLAUDE_CONFIG_DIR', 'COPILOT_HOME', 'GEMINI_CLI_HOME', 'CODEX_HOME')
 
 
@@ -27,13 +26,6 @@ def follow(tmp_path, monkeypatch):
         monkeypatch.delenv(name, raising=False)
     yield run
     command('stop', '--data', tmp_path / 'counterfoil-data')
-
-
-def test_troubleshooting(follow, sandbox, tmp_path):
-    # Shows that three invoices are paid once each, apart from the one whose business key the reader frees.
-    page = (ROOT / 'docs/guide/troubleshooting.md').read_text().replace(':9000', f':{sandbox.port}')
-    shell(re.search(r'^```sh\n(.*?)^```', page, re.M | re.S)[1], tmp_path)
-    assert (follow(page), sandbox.kinds()['payments']) == (8, 4)
 
 
 def test_declared_tool(follow, tmp_path):
