@@ -1,4 +1,4 @@
-/* Locate published test data that is not part of this repository (see CONTRIBUTING.md). */
+/* Locate published test data that is not part of this repository (see tests/README.md). */
 #ifndef TESTS_UNIT_PUBLIC_VECTORS_H
 #define TESTS_UNIT_PUBLIC_VECTORS_H
 
@@ -31,7 +31,7 @@ static inline bool public_vectors_find(const char *name, char path[PUBLIC_VECTOR
 			return true;
 	}
 	fprintf(stderr, "skipped: the public vectors are missing; "
-			"set COUNTERFOIL_VECTORS as CONTRIBUTING.md describes\n");
+			"set COUNTERFOIL_VECTORS as tests/README.md describes\n");
 	return false;
 }
 

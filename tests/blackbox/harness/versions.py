@@ -1,4 +1,4 @@
-"""Runs one test with both kinds of key. See "Both kinds of key" in CONTRIBUTING.md.
+"""Runs one test with both kinds of key. See "Both kinds of key" in tests/README.md.
 
 The test gives settings without `version`, and names each write with a `token`. `Gate` completes the settings with
 `upgraded`. With `Version.TWO`, it sends the token as a business key, and retries change or omit the idempotency key.

@@ -128,7 +128,9 @@ def assert_recognised(developer: Developer, first: dict[str, list[dict]]) -> Non
     for name, results in developer.calls().items():
         assert list(map(outcome, results)) == ['replayed', 'replayed', 'unknown', 'awaiting_approval'], name
         assert [operation(each)['id'] for each in results] == [operation(each)['id'] for each in first[name]]
-        assert [each['content'] for each in results[:2]] == [each['content'] for each in first[name][:2]]
+        note, *replayed = results[1]['content']
+        assert [results[0]['content'], replayed] == [each['content'] for each in first[name][:2]]
+        assert note['text'].startswith('This call was not sent.')
     assert developer.effects() == {3}
 
 
@@ -157,13 +159,17 @@ def test_entries_replay_after_the_upgrade(developer: Developer, release_0_10_0: 
     rules = '*/typed by id', '*/write for 1h', '*/create_* hold 1h'
     developer.counterfoil('mcp', 'init', '--yes', *(f'--protect={rule}' for rule in rules), '--approve', '*/merge')
     developer.counterfoil('mcp', 'install', '--yes', '--config', 'counterfoil.yaml')
-    installed, first = developer.files(), developer.calls()
+    installed, first = developer.entries(), developer.calls()
     assert developer.effects() == {3}
 
     developer.install(BINARY)
     developer.counterfoil('mcp', 'install', '--yes', '--config', 'counterfoil.yaml')
     developer.counterfoil('stop', '--config', 'counterfoil.yaml')  # its approval requests keep it busy
-    assert developer.files() == installed
+    for name, entry in developer.entries().items():
+        if name in SERVERS:
+            at = entry['args'].index('--host-file')
+            del entry['args'][at:at + 2]
+        assert entry == installed[name]
     assert_recognised(developer, first)
 
     for name in SERVERS:

@@ -1,4 +1,4 @@
-"""The README, tutorials and example files of releases 0.7.0 to 0.9.0 work unchanged."""
+"""The README, tutorials and example files of releases 0.7.0 to 0.10.0 work unchanged."""
 import contextlib
 import pathlib
 import re
@@ -159,7 +159,23 @@ def test_the_starter_makes_one_ticket(readme, sandbox, project, is_upgraded, req
     assert sandbox.kinds()['tickets'] == 1
 
 
+@pytest.mark.parametrize('release', ['0.10.0'])
+def test_the_first_commands(readme, sandbox, project):
+    # Shows that "Protect your agent" pays once, and that "Protect your API" makes one ticket.
+    listen = f'127.0.0.1:{reserve()}'
+    readme = readme.replace('\n### ', '\n## ').replace('127.0.0.1:8080', listen)
+    readme = readme.replace('serve --config', f'serve --upstream {sandbox.url} --config')
+    (project / 'counterfoil.yaml').write_text(blocks(readme, 'config')[0][1])
+    follow(readme, 'Protect your agent', project)
+    (project / 'api').mkdir()
+    install(BINARY, project / 'api')
+    with deployed(readme, project / 'api', 'Protect your API', listen):
+        follow(readme, 'Protect your API', project / 'api')
+    assert (sandbox.kinds()['payments'], sandbox.kinds()['tickets']) == (1, 1)
+
+
 @pytest.mark.parametrize('release, name', [*product(PAYMENTS, EXAMPLES),
+                                           *product(['0.10.0'], EXAMPLES + ADDED_IN_0_7_0 + ADDED_IN_0_8_0),
                                            *product(RELEASES, ADDED_IN_0_7_0),
                                            *product(SINCE_0_8_0, ADDED_IN_0_8_0)])
 def test_an_example_is_valid_before_and_after_its_conversion(tmp_path, release, name):
@@ -184,7 +200,8 @@ def assert_accepted(tmp_path, release, name, *verbs):
 
 @pytest.mark.slow
 @pytest.mark.parametrize('name', TUTORIALS)
-@pytest.mark.parametrize('release, part', [*product(RELEASES, ['lessons']), *product(SINCE_0_8_0, ['production'])])
+@pytest.mark.parametrize('release, part', [('0.7.0', 'lessons'),
+                                           *product([*SINCE_0_8_0, '0.10.0'], ['lessons', 'production'])])
 def test_a_tutorial_prints_what_it_did(tmp_path, sandbox, release, part, name):
     def read(suffix):
         return released_example(release, name + suffix).replace(':9000', f':{sandbox.port}')
