@@ -40,7 +40,7 @@ static const struct command_option verify_options[] = {
 	{"--state", "DATA", "also compare this data directory's operations with the log"},
 	{"--proof", "FILE", "verify a file from audit prove or op explain instead of a log"},
 	{"--json", NULL, "print one JSON object"},
-	{"--config", "FILE", "with --state: read master_key from this configuration"},
+	{"--config", "FILE", "read the data directory and master_key from this configuration"},
 };
 
 static int exit_status(enum verify_result result)
@@ -185,25 +185,24 @@ static const char *default_directory(void)
 
 static int verify_all(const struct command_call *call, struct verify_order *order)
 {
-	const char *state = call->options[VERIFY_STATE];
+	const char *state = call->options[VERIFY_STATE], *config = call->options[VERIFY_CONFIG];
+	const char *named = call->operand_count ? call->operands[0] : NULL;
+	const char *data = state ? state : named;
 	bool is_json = call->options[VERIFY_JSON] != NULL;
 	char path[VERIFY_PATH_MAX];
 	struct data_place place;
-	int status, state_status;
+	int status, state_status = EXIT_DONE;
 
 	if (call->options[VERIFY_PROOF])
 		return proof_view_verify(call->options[VERIFY_PROOF], order, is_json);
-	if (call->operand_count)
-		snprintf(path, sizeof(path), "%s%s", call->operands[0],
-			 is_data_directory(call->operands[0]) ? "/audit" : "");
-	else
-		snprintf(path, sizeof(path), "%s/audit", state ? state : default_directory());
-	status = verify(path, order, is_json);
-	if (!state)
-		return status;
-	state_status = data_place_find(call->options[VERIFY_CONFIG], state, &place);
-	if (state_status == EXIT_DONE)
-		state_status = compare_state(&place, is_json);
+	status = data_place_find(config, data || config ? data : default_directory(), &place);
+	if (status == EXIT_DONE) {
+		snprintf(path, sizeof(path), "%s%s", named ? named : place.data,
+			 !named || is_data_directory(named) ? "/audit" : "");
+		status = verify(path, order, is_json);
+		if (state)
+			state_status = compare_state(&place, is_json);
+	}
 	data_place_fini(&place);
 	return status == EXIT_DONE ? state_status : status;
 }
@@ -247,7 +246,7 @@ static const struct command command_verify = {
 	.name = "audit verify",
 	.summary = "verifies an audit log offline, using only public keys",
 	.usage = "[DIR] --vkey KEY [--since CHECKPOINT] [--witness KEY]\n"
-		 "           [--state DATA [--config FILE]] [--json]\n"
+		 "           [--state DATA] [--config FILE] [--json]\n"
 		 "           --proof FILE --vkey KEY [--since CHECKPOINT] [--json]",
 	.text = "DIR is a data directory (default counterfoil-data), its audit directory or a "
 		"copy.\n\n"

@@ -1,5 +1,6 @@
 """`audit verify` over the log of tests/vectors/audit.json, whole and damaged."""
 import json
+import shutil
 
 import pytest
 
@@ -53,6 +54,17 @@ def test_the_default_folder(log, tmp_path):
     log.rename(tmp_path / 'counterfoil-data' / 'audit')
     done = command('audit', 'verify', '--vkey', VECTORS['vkey'], cwd=tmp_path)
     assert done.returncode == 0, done
+
+
+def test_the_folder_of_a_configuration(log, tmp_path):
+    # Shows that --config selects its own log, and not an intact one in the default folder.
+    shutil.copytree(log, tmp_path / 'counterfoil-data' / 'audit')
+    (log / 'tile/entries/000.p/2').write_bytes(b'')
+    (tmp_path / 'other.yaml').write_text(json.dumps({
+        'version': 2, 'data': str(tmp_path), 'upstreams': {'default': {'url': 'http://127.0.0.1:9'}}}))
+    done = command('audit', 'verify', '--vkey', VECTORS['vkey'], '--config', 'other.yaml', cwd=tmp_path)
+    assert done.returncode == 1 and done.stdout.startswith('truncated: '), done
+    assert verify(tmp_path / 'counterfoil-data', '--config', tmp_path / 'other.yaml').returncode == 0
 
 
 def test_tampered(log):
