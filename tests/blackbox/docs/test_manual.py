@@ -47,6 +47,11 @@ def anchors(page):
     return set(map(anchor, headings))
 
 
+def test_tables_end_with_an_empty_line():
+    # Markdown shows text that directly follows a table as one more row.
+    assert [page.name for page in PAGES if re.search(r'^\|.*\n[^|\n]', prose(page), re.M)] == []
+
+
 def test_linked_files_exist():
     # Shows that no relative link is broken.
     assert {str(file): page.name for page in PAGES for file, _ in links(page) if not file.exists()} == {}
