@@ -79,11 +79,15 @@ static const char *service_directory(const char **out_config)
 	return is_absent(path, "keys") ? NULL : path;
 }
 
+/* A command may look for its directory twice: for the files, and for the gateway. */
 static const char *announce(const char *data)
 {
+	static bool is_announced;
 	char path[PATH_MAX];
 
-	command_message("using the gateway in %s", realpath(data, path) ? path : data);
+	if (!is_announced)
+		command_message("using the gateway in %s", realpath(data, path) ? path : data);
+	is_announced = true;
 	return data;
 }
 
@@ -122,16 +126,19 @@ const char *local_printed_data(void)
 	return text;
 }
 
-/* The data directory of the file here, if it exists. The service's needs its own file. */
-static const char *project_directory(void)
+/* The data directory of the file here, which may not exist. The service's needs its own file. */
+static const char *declared_directory(void)
 {
 	static char path[PATH_MAX];
 	bool is_served = is_absent(".", LOCAL_FILE) && is_absent(LOCAL_DIRECTORY, ".");
-	bool is_own = file_version_2_data(is_served ? LOCAL_SERVED_FILE : LOCAL_FILE, path,
-					  sizeof(path)) &&
-		      (strcmp(path, SERVICE_DIRECTORY) != 0 || access(SERVICE_CONFIG, F_OK) != 0);
+	const char *file = is_served ? LOCAL_SERVED_FILE : LOCAL_FILE;
 
-	return is_own && !is_absent(path, ".") ? path : NULL;
+	if (!file_version_2_data(file, path, sizeof(path)))
+		return is_absent(LOCAL_DIRECTORY, ".") && file_is_version_2(file, NULL)
+			       ? LOCAL_DIRECTORY
+			       : NULL;
+	return strcmp(path, SERVICE_DIRECTORY) != 0 || access(SERVICE_CONFIG, F_OK) != 0 ? path
+											 : NULL;
 }
 
 /* Unlike gate.json, the lock does not outlast a killed gateway. */
@@ -202,12 +209,13 @@ static bool prefers_project(const char *project)
 
 static const char *find_directory(bool skips_local, const char **out_config)
 {
-	const char *user = local_user_directory(), *project, *service, *config = NULL;
+	const char *user = local_user_directory(), *declared = declared_directory();
+	const char *project, *service, *config = NULL;
 
 	*out_config = NULL;
 	if (local_named_directory())
 		return local_named_directory();
-	project = project_directory();
+	project = declared && !is_absent(declared, ".") ? declared : NULL;
 	if (project && isatty(STDERR_FILENO) &&
 	    (is_absent(LOCAL_DIRECTORY, ".") || local_is_same_path(project, LOCAL_DIRECTORY)))
 		return project;
@@ -227,6 +235,8 @@ static const char *find_directory(bool skips_local, const char **out_config)
 		*out_config = config;
 		return announce(service);
 	}
+	if (declared && !skips_local) /* a command for this project must not change another store */
+		return declared;
 	return user ? announce(user) : NULL;
 }
 
@@ -261,7 +271,7 @@ bool local_is_only_default(const char *data)
 	const char *user = local_named_directory() ? NULL : local_user_directory();
 
 	return user && strcmp(data, user) == 0 && is_absent(LOCAL_DIRECTORY, ".") &&
-	       !project_directory() && access(SERVICE_CONFIG, F_OK) != 0;
+	       !declared_directory() && access(SERVICE_CONFIG, F_OK) != 0;
 }
 
 /* The canonical form of a path whose last parts may be missing. */

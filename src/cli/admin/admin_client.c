@@ -87,7 +87,7 @@ static int no_gate_here(const char *data, bool is_named)
 		command_message("the data directory %s was deleted or moved, and its gateway "
 				"rejects writes until it is put back or the gateway is restarted",
 				data);
-	else if (!is_named && is_project_unused(project))
+	else if (is_project_unused(project) && strcmp(project, data) == 0)
 		command_message("no gateway is running on %s, the data directory of ./" LOCAL_FILE
 				"; start your MCP host, or give that file to counterfoil run or "
 				"counterfoil serve with --config",

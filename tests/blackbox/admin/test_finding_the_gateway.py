@@ -7,6 +7,7 @@ import signal
 import pytest
 
 from harness.gate import command
+from harness.postgres import ON_POSTGRES
 from harness.rules import needed, ruled
 from harness.upstream import drop
 
@@ -61,6 +62,27 @@ def test_the_per_user_gateway_does_not_hide_that_it_is_another(gate, upstream, p
     assert lost in ids(command('op', 'list', '--state', 'unknown', '--json', cwd=tmp_path, env=named))
     assert f':{gate.admin_port}/' in command('console', cwd=tmp_path, env=named).stdout
     assert command('op', 'list', '--data', tmp_path / 'none', env=named).returncode == 1
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('name, data', [('counterfoil.yaml', '${HOME}/new'), ('counterfoil.yaml', '${STATE}/new'),
+                                        ('counterfoil.yaml', None), ('gate.yaml', '${HOME}/new')])
+def test_a_new_project_does_not_reach_the_per_user_gateway(gate, tmp_path, name, data):
+    # Shows that commands beside a file that has not been started fail, and leave the other store as it was.
+    user = tmp_path / '.local/state/counterfoil/gate'
+    user.parent.mkdir(parents=True)
+    user.symlink_to(gate.data)
+    (project := tmp_path / 'project').mkdir()
+    (project / name).write_text(json.dumps({'version': 2, **({'data': data} if data else {})}))
+    keys = sorted(os.listdir(gate.data / 'keys')), command('key', 'list', '--data', gate.data).stdout
+    for words in (['key', 'create', '--account', 'shop', '--agent', 'bot'], ['audit', 'rotate', '--why', 'test'],
+                  ['vault', 'rotate'], ['backup', 'new.bak'], ['console'], ['op', 'list']):
+        done = command(*words, cwd=project, env={'HOME': str(tmp_path)})
+        assert done.returncode != 0 and ('/new' if data else 'counterfoil-data') in done.stderr, done
+    assert (sorted(os.listdir(gate.data / 'keys')), command('key', 'list', '--data', gate.data).stdout) == keys
+    assert os.listdir(project) == [name] and not (tmp_path / 'new').exists()
+    elsewhere = command('backup', 'user.bak', cwd=tmp_path, env={'HOME': str(tmp_path)})
+    assert ON_POSTGRES or (elsewhere.returncode, elsewhere.stderr.count('using the gateway in')) == (0, 1)
 
 
 def stop_background(data):
