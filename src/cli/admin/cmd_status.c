@@ -188,6 +188,23 @@ static void write_pause(const struct json_value *pause, struct arena *mem, struc
 				    STR_ARG(upstream), STR_ARG(since), STR_ARG(health)));
 }
 
+static int write_restore_hold(struct admin_client *client, struct str gateway, struct buf *text,
+			      struct json_writer *json)
+{
+	int r = ask_list(client, STR("/api/restore"));
+
+	if (!op_is_true(client->json, "held"))
+		return r;
+	op_append_fact(text, "Restored",
+		       STR("new writes are paused. Writes made since the backup would "
+			   "execute again, so reconcile them first."));
+	op_append_fact(
+		text, "",
+		arena_printf(&client->mem, "Run counterfoil restore --acknowledge%s", gateway.at));
+	json_put_boolean(json, "restore_hold", true);
+	return r;
+}
+
 static void write_full_cap(const struct json_value *cap, struct arena *mem, struct buf *text)
 {
 	struct str action = op_member_text(cap, "action", mem),
@@ -293,6 +310,8 @@ static int write_report(struct admin_client *client, struct str problem, struct 
 	r = ask_list(client, STR("/api/pauses"));
 	status_write_list(client, "paused", write_pause, text, json);
 	if (r == EXIT_DONE)
+		r = write_restore_hold(client, gateway, text, json);
+	if (r == EXIT_DONE)
 		r = write_unknown(client, gateway, text, json);
 	for (size_t i = 0; r == EXIT_DONE && i < sizeof(pending) / sizeof(pending[0]); i++) {
 		long long count = 0, unsent = 0;
@@ -364,7 +383,8 @@ const struct command command_status = {
 		"  2. the system service's, from /etc/counterfoil/gate.yaml\n"
 		"  3. ~/.local/state/counterfoil/gate, which mcp and run use\n\n"
 		"If both in 1 exist, commands warn, and take the file's if only its gateway runs.\n"
-		"If the service is stopped, 3 comes before 2. Some commands skip 1 if its serve\n"
+		"Beside a file whose directory does not exist yet, they never take 3. Otherwise,\n"
+		"if the service is stopped, 3 comes before 2. Some commands skip 1 if its serve\n"
 		"has stopped and 3 exists: console, op list, op runs, op explain and those that\n"
 		"take one operation's ID. With --json, no command skips it.\n\n"
 		"Of the unknown writes, op list --needs-operator lists those that need you, and\n"
@@ -377,6 +397,7 @@ const struct command command_status = {
 		"`stalled` counts the queued, failed and cancelled writes and the running jobs\n"
 		"that need an operator.\n"
 		"During an outage, `paused` lists the upstreams whose writes are not sent.\n"
+		"`restore_hold` is true while new writes are paused after a restore.\n"
 		"`full_caps` lists up to ten of the `full_cap_count` caps that are full.\n"
 		"`refused_reloads` has each file whose last reload was refused, and why.\n"
 		"`shared_results` lists the `per: content` actions for which this gateway has\n"

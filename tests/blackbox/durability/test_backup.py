@@ -114,6 +114,16 @@ def test_restore_replays_and_holds_new_keys(start_gate, upstream, path, tmp_path
     assert 'reconciled by ann' in entry
 
 
+def test_status_names_the_command_that_resumes_writes(start_gate, upstream, path):
+    gateway = start_gate(upstream)
+    lose_and_restore(gateway, back_up(gateway))
+    status = 'status', '--data', gateway.data
+    assert json.loads(command(*status, '--json').stdout)['restore_hold'] is True
+    [line] = [line for line in command(*status).stdout.splitlines() if 'Run counterfoil ' in line]
+    succeed(*shlex.split(line.partition('Run counterfoil ')[2]))
+    assert gateway.post(path, 'new').status == 201 and 'restore' not in command(*status, '--json').stdout
+
+
 def test_pending_operations_and_tools_are_held(start_gate, upstream, path):
     gateway = start_gate(config=ruled(upstream, ACTIONS))
     upstream.plan(path, answer(429, works=False))
