@@ -22,8 +22,10 @@ static void on_stop(struct loop_timer *timer)
 
 void mcp_rpc_await_stop(struct mcp_rpc *rpc)
 {
-	if (rpc->is_stopped && rpc->ticket.has_left)
-		loop_timer_start(rpc->session->loop, &rpc->stop, STOP_MS);
+	if (!rpc->is_stopped || !rpc->ticket.has_left)
+		return;
+	rpc->stop_us = env_monotonic_us(rpc->session->loop->env);
+	loop_timer_start(rpc->session->loop, &rpc->stop, STOP_MS);
 }
 
 static void on_timeout(struct loop_timer *timer)

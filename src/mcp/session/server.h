@@ -56,6 +56,7 @@ struct mcp_rpc {
 	struct enclosing_call enclosing; /* of a tool call whose server is intercepted */
 	bool is_stopped;		 /* by the user */
 	struct loop_timer stop;		 /* runs once the server has been told that */
+	int64_t stop_us;		 /* when that last started; or 0 */
 	void *tapped;			 /* set by a drill's tap, which then gets the response */
 	bool is_delayed;		 /* that tap has taken over `timeout` and `held` */
 };

@@ -1,11 +1,13 @@
 """Progress, open questions and cancellations of long writes."""
 import json
 import sys
+import time
 
 import pytest
 
 from harness import mcp_steps
 from harness.mcp import operation, outcome
+from harness.postgres import ON_POSTGRES
 from harness.waiting import WAIT_SECONDS, eventually
 
 from .approvals import APPROVED, NO_WAIT, approve
@@ -158,6 +160,30 @@ def test_a_stopped_write_is_not_repeated(host, clock, timeout, seconds):
     retry = client.call()
     assert retry['isError'] and outcome(retry) == 'unknown'
     assert host.effects() == 1 and not (host.home / 'finished').exists()
+
+
+@pytest.mark.every_case
+@pytest.mark.skipif(ON_POSTGRES, reason="the database's clock cannot be advanced")
+@pytest.mark.parametrize('ran', [0, 200])
+def test_the_wait_for_a_late_commit_counts_from_the_stop(host, clock, ran):
+    """A minute after the stop, only the call that had run for longer may still commit."""
+    host.use(clock)
+    client = connect(host, action={'unique': {'per': 'content', 'hold': '0s'}}, mcp={'wait': '5m'})
+    first = client.begin(silent=1)
+    eventually(host.effects)
+    clock.advance(ran)
+    cancel(client, first, 'User pressed Stop')
+    eventually((host.home / 'stopped').exists)
+    clock.advance(60)
+    retry = client.begin(silent=1)
+    get = host.console()
+    eventually(lambda: [listed['state'] for listed in get('/api/operations')['operations']] == ['unknown'])
+    if ran:
+        time.sleep(1)
+        client.request('ping')
+        assert not client.unclaimed
+        clock.advance(300)
+    assert (outcome(client.result(retry)), host.effects()) == ('possible-repeat', 1)
 
 
 def test_the_result_of_a_server_that_ignores_the_stop_is_kept(host, clock):
