@@ -122,7 +122,7 @@ static bool is_single(const struct command_call *call)
 /* A result belongs to one write, so the key must select exactly one. */
 static bool is_single_by_key(const struct command_call *call)
 {
-	return call->options[OPT_BUSINESS_KEY] &&
+	return (call->options[OPT_BUSINESS_KEY] || call->options[OPT_TOKEN]) &&
 	       (call->options[OPT_RESPONSE] || call->options[OPT_REFERENCE]);
 }
 
@@ -184,8 +184,8 @@ static const char *check(const struct command_call *call, int64_t *out_epoch)
 	if ((options[OPT_EPOCH] && !is_single(call)) || (options[OPT_REFERENCE] && !is_one))
 		return "--reference and --epoch apply to a single operation";
 	if (options[OPT_RESPONSE] && (!is_one || !options[OPT_HAPPENED] || options[OPT_DRY_RUN]))
-		return "--response needs a single operation or --business-key, and --happened, "
-		       "without --dry-run";
+		return "--response needs a single operation, --business-key or --token, and "
+		       "--happened, without --dry-run";
 	if (reads_stdin(call) && !options[OPT_YES] && !options[OPT_DRY_RUN] && !options[OPT_PROBE])
 		return "IDs on standard input need --yes or --dry-run";
 	*out_epoch = options[OPT_EPOCH] ? (int64_t)epoch : -1;
@@ -520,9 +520,10 @@ static int resolve_by_key(struct bulk *bulk)
 	if (count_of(&bulk->selected) == 1)
 		return resolve_one(bulk, &bulk->selected);
 	fprintf(stderr, "%.*s", STR_ARG(buf_str(&bulk->table)));
-	command_message("%zu unknown operations have this business key, so nothing was "
-			"changed; give the ID of one from op list --business-key",
-			count_of(&bulk->selected));
+	command_message("%zu unknown operations have this key, so nothing was changed; give the ID "
+			"of one from op list %s",
+			count_of(&bulk->selected),
+			bulk->call->options[OPT_BUSINESS_KEY] ? "--business-key" : "--token");
 	return EXIT_NOT_SO;
 }
 

@@ -50,6 +50,15 @@ def test_retry_gets_the_response(gate, upstream, token, account, supply, content
     assert (replay.outcome, upstream.effects('/pay', mark)) == ('replayed', 1)
 
 
+def test_idempotency_key_must_select_one_write(gate, token, account, supply):
+    operations = [lose(gate, token, each) for each in (account, f'{account}-other')]
+    refused = supply(f'--token={token}', b'{"id": "pay_1"}')
+    assert refused.returncode == 1 and all(each in refused.stderr for each in operations)
+    assert supply(operations[1], b'{"id": "pay_2"}').returncode == 0
+    assert supply(f'--token={token}', b'{"id": "pay_1"}').returncode == 0
+    assert retry(gate, token, account).json() == {'id': 'pay_1'}
+
+
 def test_bad_input_names_its_fault_and_resolves_nothing(gate, token, account, supply):
     operation = lose(gate, token, account)
     for content, message in [
