@@ -110,6 +110,7 @@ extern struct business_world {
 	int64_t policy_changed, outage_until;
 	enum reload reload;
 	int64_t gained, lost; /* by the wall clock's small steps forward, and by its steps back */
+	int64_t regained;     /* of `lost`, by a later jump */
 	bool has_jumped;      /* so far forward that only a restarted gateway believes it */
 	bool has_short_jump;  /* one that a restart believes */
 	int doubted_ms;	      /* how far the clock is still ahead after such a jump */

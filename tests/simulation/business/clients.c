@@ -218,12 +218,16 @@ static void inject_faults(struct sender *sender, const int *option)
 
 	if (option[TIMEOUT])
 		event_after(option[TIMEOUT] * MS, end_attempt, sender);
-	if (step_ms > JUMP_MS)
+	if (step_ms >
+	    JUMP_MS) { /* the gateway doubts it, but not what undoes an unseen step back */
 		declared.has_jumped = true;
-	else if (step_ms > 0)
+		declared.gained += declared.lost - declared.regained;
+		declared.regained = declared.lost;
+	} else if (step_ms > 0) {
 		declared.gained += (int64_t)step_ms * MS;
-	else
+	} else {
 		declared.lost -= (int64_t)step_ms * MS;
+	}
 	declared.has_short_jump |= step_ms > JUMP_MS && step_ms <= GAP_MS;
 	if (step_ms > JUMP_MS || declared.doubted_ms)
 		declared.doubted_ms += step_ms;

@@ -129,7 +129,7 @@ void hold_check_refusal(const struct submission *request)
 	for_each_submission (each) {
 		if (is_telling(each) && str_equal(each->operation, request->operation) &&
 		    each->answered >= write->arrived && is_before(each->answered, request) &&
-		    !content_may_be_unrecorded(write, each))
+		    !content_may_be_unrecorded(write, each) && !(each->some_file & NO_SETTING))
 			violate(untold, text_of("#%d has been told already", each->number));
 	}
 	if (write->after.lost && !contract.gained && !contract.lost &&
