@@ -7,6 +7,7 @@
 #include "gate/background/background.h"
 #include "gate/flow/request.h"
 #include "gate/next/next_action.h"
+#include "gate/upstream/pauses.h"
 
 enum { STORE_SPARE_MS = 1000 };
 
@@ -60,6 +61,7 @@ static void on_read(struct store_command *find)
 	if (find->result == 0 && write->answer.is_kept &&
 	    (write->state == STATE_COMPLETED || write->state == STATE_FAILED ||
 	     (write->state == STATE_RUNNING && write->job.accepted_ms))) {
+		pause_record_found(request->forward.ticket);
 		request->command = *find;
 		request->role = AS_SUBMITTER;
 		request->result = (struct request_result){.outcome = OUTCOME_CREATED,

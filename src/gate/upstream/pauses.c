@@ -232,6 +232,12 @@ void pause_record(const struct forward *forward, bool has_ended)
 	record(ticket, result_of(forward), forward->headers);
 }
 
+void pause_record_found(struct pause_ticket *ticket)
+{
+	if (ticket && ticket->pause)
+		record(ticket, BREAKER_ANSWERED, STR(""));
+}
+
 void pause_release(struct pause_ticket *ticket)
 {
 	if (!ticket || !ticket->write.trial)

@@ -12,7 +12,7 @@ from harness.chat import Chat
 from harness.client import Connection
 from harness.gate import command, config
 from harness.metrics import sample
-from harness.upstream import Hold, Upstream, answer, hang, held
+from harness.upstream import Hold, Upstream, answer, behaviour, hang, held
 from harness.waiting import eventually
 
 BY_INVOICE = {'unique': {'by': ['invoice']}}
@@ -102,6 +102,22 @@ def test_only_new_writes_are_paused(shop, path):
     assert shop.send(path, 'paid').outcome == 'replayed' and shop.metric('paused') == 1
     assert shop.send(path, 'limited').status == 201 and shop.metric('paused') == 0
     assert len(shop.api.seen(path)) == 7
+
+
+def test_writes_that_are_found_at_once_are_not_paused(shop):
+    """A proxy in front of a slow API can report an error for every write that it makes."""
+    def search(exchange):
+        invoice = exchange.request.target.partition('=')[2]
+        made = [seen.json() for seen in shop.api.seen('/pay') if seen.is_effect and seen.json()['invoice'] == invoice]
+        exchange.answer(200, [('Content-Type', 'application/json')], json.dumps({'data': made}).encode())
+
+    shop.start(actions={'pay': {**ACTIONS['pay'], 'probe': {
+        'get': '/search?invoice={invoice}', 'found': {'status': 200, 'at': '/data/0', 'as': 201}}}})
+    shop.api.always('/search', behaviour(search))
+    shop.api.always('/pay', answer(504, works=True))
+    assert ([shop.send().status for _ in range(8)], shop.api.effects('/pay')) == ([201] * 8, 8)
+    shop.api.always('/pay', answer(504, works=False))
+    shop.trip()
 
 
 def test_others_are_not_stopped(shop):

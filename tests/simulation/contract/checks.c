@@ -649,6 +649,7 @@ void contract_check_response(struct submission *request)
 	if (request->every_file & NO_ACTION && request->result && request->result != request)
 		count("replay: relies on undeclared: keyed");
 	background_check_response(request);
+	outage_note_response(request);
 	probe_check_wait(request);
 	check_store_wait(request);
 	check_poll(request);

@@ -386,6 +386,7 @@ bool outage_refuses_connections(void);
 const struct symptom *outage_symptom(const struct submission *write);
 bool is_paused(const struct submission *request);
 void outage_check_pause(const struct submission *request);
+void outage_note_response(const struct submission *request);
 void outage_reset(void);
 void outage_note_health(bool is_healthy);
 /* At each arrival of a write. `symptom` may be NULL. */

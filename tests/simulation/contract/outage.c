@@ -64,6 +64,15 @@ void outage_check_trial(const struct submission *write, const struct symptom *sy
 		outage_reset();
 }
 
+/* A write that the probe finds while its sender waits is no failure. */
+void outage_note_response(const struct submission *request)
+{
+	if (!is_streak_known(request) || !request->met_outage || !request->is_success)
+		return;
+	count("pause: a found write ends the failures");
+	outage_reset();
+}
+
 static const struct symptom *current_symptom(void)
 {
 	if (now() >= contract.outage_until)
