@@ -126,12 +126,17 @@ const char *local_printed_data(void)
 	return text;
 }
 
+static const char *file_here(void)
+{
+	return is_absent(".", LOCAL_FILE) && is_absent(LOCAL_DIRECTORY, ".") ? LOCAL_SERVED_FILE
+									     : LOCAL_FILE;
+}
+
 /* The data directory of the file here, which may not exist. The service's needs its own file. */
 static const char *declared_directory(void)
 {
 	static char path[PATH_MAX];
-	bool is_served = is_absent(".", LOCAL_FILE) && is_absent(LOCAL_DIRECTORY, ".");
-	const char *file = is_served ? LOCAL_SERVED_FILE : LOCAL_FILE;
+	const char *file = file_here();
 
 	if (!file_version_2_data(file, path, sizeof(path)))
 		return is_absent(LOCAL_DIRECTORY, ".") && file_is_version_2(file, NULL)
@@ -235,9 +240,11 @@ static const char *find_directory(bool skips_local, const char **out_config)
 		*out_config = config;
 		return announce(service);
 	}
-	if (declared && !skips_local) /* a command for this project must not change another store */
-		return declared;
-	return user ? announce(user) : NULL;
+	if (!declared || skips_local)
+		return user ? announce(user) : NULL;
+	/* A command for this project must not change another store. */
+	*out_config = strstr(declared, "${") ? file_here() : NULL;
+	return *out_config ? NULL : declared;
 }
 
 const char *local_default_directory(const char **out_config)

@@ -24,7 +24,8 @@ const char *local_user_directory(void);
  * is the packaged service's configuration if it applies, or NULL.
  *
  * If the first two both exist, it warns, and takes the file's if only that has a running gateway.
- * A file's directory that does not exist yet still comes before the per-user one.
+ * A file's directory that does not exist yet still comes before the per-user one. If it has a
+ * variable, the result is NULL, and *out_config is that file.
  */
 const char *local_default_directory(const char **out_config);
 

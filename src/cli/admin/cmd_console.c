@@ -13,11 +13,9 @@ static const struct command_option options[] = {
 static int print_link(const char *data)
 {
 	struct attach_client attach = {.data = data, .hello.purpose = ATTACH_CONSOLE_LINK};
-	const char *user = local_named_directory() ? NULL : local_user_directory(), *config;
+	const char *user = local_named_directory() ? NULL : local_user_directory();
 	int status = EXIT_DONE;
 
-	if (!attach.data)
-		attach.data = local_gateway_directory(&config);
 	if (!attach.data && user) {
 		command_message("no gateway was found, so this starts an empty one in %s; select "
 				"another with --data DIR or COUNTERFOIL_DATA",
@@ -40,12 +38,15 @@ static int print_link(const char *data)
 
 static int run(const struct command_call *call)
 {
+	const char *config = call->options[OPTION_CONFIG], *data = call->options[OPTION_DATA];
 	struct data_place place;
 	int status;
 
-	if (!call->options[OPTION_CONFIG])
-		return print_link(call->options[OPTION_DATA]);
-	status = data_place_find(call->options[OPTION_CONFIG], call->options[OPTION_DATA], &place);
+	if (!config && !data)
+		data = local_gateway_directory(&config);
+	if (!config)
+		return print_link(data);
+	status = data_place_find(config, data, &place);
 	if (status == EXIT_DONE)
 		status = print_link(place.data);
 	data_place_fini(&place);

@@ -14,7 +14,6 @@
 #include "cli/audit/proof_view.h"
 #include "cli/command.h"
 #include "cli/data_place.h"
-#include "cli/local_gateway.h"
 #include "store/audit_state.h"
 
 #include <inttypes.h>
@@ -176,18 +175,10 @@ static bool is_data_directory(const char *path)
 	return contains(path, "audit") && !contains(path, "checkpoint") && !contains(path, "tile");
 }
 
-static const char *default_directory(void)
-{
-	const char *config, *data = local_default_directory(&config);
-
-	return data ? data : "counterfoil-data";
-}
-
 static int verify_all(const struct command_call *call, struct verify_order *order)
 {
 	const char *state = call->options[VERIFY_STATE], *config = call->options[VERIFY_CONFIG];
 	const char *named = call->operand_count ? call->operands[0] : NULL;
-	const char *data = state ? state : named;
 	bool is_json = call->options[VERIFY_JSON] != NULL;
 	char path[VERIFY_PATH_MAX];
 	struct data_place place;
@@ -195,7 +186,7 @@ static int verify_all(const struct command_call *call, struct verify_order *orde
 
 	if (call->options[VERIFY_PROOF])
 		return proof_view_verify(call->options[VERIFY_PROOF], order, is_json);
-	status = data_place_find(config, data || config ? data : default_directory(), &place);
+	status = data_place_find(config, state ? state : named, &place);
 	if (status == EXIT_DONE) {
 		snprintf(path, sizeof(path), "%s%s", named ? named : place.data,
 			 !named || is_data_directory(named) ? "/audit" : "");

@@ -77,12 +77,23 @@ def test_a_new_project_does_not_reach_the_per_user_gateway(gate, tmp_path, name,
     keys = sorted(os.listdir(gate.data / 'keys')), command('key', 'list', '--data', gate.data).stdout
     for words in (['key', 'create', '--account', 'shop', '--agent', 'bot'], ['audit', 'rotate', '--why', 'test'],
                   ['vault', 'rotate'], ['backup', 'new.bak'], ['console'], ['op', 'list']):
-        done = command(*words, cwd=project, env={'HOME': str(tmp_path)})
+        done = command(*words, cwd=project, env={'HOME': str(tmp_path), 'STATE': str(tmp_path)})
         assert done.returncode != 0 and ('/new' if data else 'counterfoil-data') in done.stderr, done
     assert (sorted(os.listdir(gate.data / 'keys')), command('key', 'list', '--data', gate.data).stdout) == keys
     assert os.listdir(project) == [name] and not (tmp_path / 'new').exists()
     elsewhere = command('backup', 'user.bak', cwd=tmp_path, env={'HOME': str(tmp_path)})
     assert ON_POSTGRES or (elsewhere.returncode, elsewhere.stderr.count('using the gateway in')) == (0, 1)
+
+
+def test_a_variable_in_the_files_directory_is_expanded(gate, tmp_path):
+    # Shows that commands reach that gateway, or name the variable if it is not set.
+    (tmp_path / 'live').symlink_to(gate.data)
+    (tmp_path / 'counterfoil.yaml').write_text('version: 2\ndata: ${STATE}/live\n')
+    for name in 'status', 'console':
+        found = command(name, cwd=tmp_path, env={'HOME': str(tmp_path), 'STATE': str(tmp_path)})
+        assert found.returncode == 0 and f':{gate.admin_port}' in found.stdout, found
+        unset = command(name, cwd=tmp_path, env={'HOME': str(tmp_path)})
+        assert unset.returncode == 2 and 'STATE' in unset.stderr and 'no gateway' not in unset.stderr, unset
 
 
 def stop_background(data):

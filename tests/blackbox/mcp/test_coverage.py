@@ -114,13 +114,6 @@ def test_status_before_the_first_start_names_the_files_directory(host: Host) -> 
     assert 'counterfoil-data' not in said and not data.exists()
 
 
-def test_status_asks_for_a_file_whose_directory_has_a_variable(host: Host) -> None:
-    """Only --config expands it, so a gateway may well be running there."""
-    (host.home / 'counterfoil.yaml').write_text('version: 2\ndata: ${STATE}/gate\n')
-    said = run(host, 'status', status=1).stderr
-    assert '${STATE}' not in said and '--config FILE' in said
-
-
 def test_status_names_a_misspelt_tool_and_an_unloaded_edit(host: Host) -> None:
     """A host lists the tools when it starts. `look` is on the second page."""
     config = declare(host, {'mail/searchMail': APPROVED, 'mail/Write': UNIQUE, 'mail/look': UNIQUE})
