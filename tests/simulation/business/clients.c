@@ -218,9 +218,9 @@ static void inject_faults(struct sender *sender, const int *option)
 
 	if (option[TIMEOUT])
 		event_after(option[TIMEOUT] * MS, end_attempt, sender);
-	if (step_ms >
-	    JUMP_MS) { /* the gateway doubts it, but not what undoes an unseen step back */
+	if (step_ms > JUMP_MS) {
 		declared.has_jumped = true;
+		/* The gateway doubts it, but not the part that undoes an unseen step back. */
 		declared.gained += declared.lost - declared.regained;
 		declared.regained = declared.lost;
 	} else if (step_ms > 0) {
@@ -231,6 +231,7 @@ static void inject_faults(struct sender *sender, const int *option)
 	declared.has_short_jump |= step_ms > JUMP_MS && step_ms <= GAP_MS;
 	if (step_ms > JUMP_MS || declared.doubted_ms)
 		declared.doubted_ms += step_ms;
+	declared.has_short_jump |= declared.doubted_ms > JUMP_MS && declared.doubted_ms <= GAP_MS;
 	if (declared.doubted_ms <= JUMP_MS) { /* what remains of a jump is a small step */
 		declared.gained += declared.doubted_ms > 0 ? (int64_t)declared.doubted_ms * MS : 0;
 		declared.doubted_ms = 0;

@@ -66,10 +66,9 @@ static void judge_telling(struct ledger *ledger, const struct store_declared *de
 		return;
 	age_ms = MAX(gap_lapse_now(ledger, record) - record->updated_ms, 0);
 	hit->is_untold = age_ms < declared->hold_ms + HOUR_MS;
-	/* A stopped call ended at its stop, so it has had its time to commit. */
-	hit->commit_ms = record->reason_code == REASON_STOPPED
-				 ? 0
-				 : MAX(record->updated_ms - record->sent_ms - age_ms, 0);
+	hit->commit_ms = MAX(record->updated_ms - record->sent_ms - age_ms, 0);
+	if (record->reason_code == REASON_STOPPED)
+		hit->commit_ms = 0; /* it has had that time since its stop */
 }
 
 /* Without a duration the clock does not matter, even if it was set back. */
