@@ -7,6 +7,7 @@ import pytest
 from harness.fault import IS_STATIC
 from harness.gate import BINARY, Gate
 from harness.ports import release_all
+from harness.versions import Version
 
 
 @pytest.fixture(scope='session', autouse=True)
@@ -20,7 +21,7 @@ def start_gate(tmp_path):
     gateways = []
 
     def start(config, **options):
-        gateways.append(Gate(tmp_path / 'gateway', config=config, **options))
+        gateways.append(Gate(tmp_path / 'gateway', config=config, version=Version.TWO_BY_IDEMPOTENCY_KEY, **options))
         return gateways[-1].start()
 
     yield start
