@@ -21,6 +21,7 @@ RUNNING, PAUSED, WALL, ADVANCES, LATEST, STARTS = range(6)  # struct control
 PAUSED_SLOWDOWN = 100
 NOT_PAUSED = 1 << 62
 REAL_WAIT_SECONDS_MAX = 6
+NOT_PRELOADED = 'a static program cannot preload the test clock'
 
 
 def stored_seconds(on_postgres):
@@ -30,6 +31,8 @@ def stored_seconds(on_postgres):
 
 class Clock:
     def __init__(self, directory):
+        if IS_STATIC:
+            pytest.skip(NOT_PRELOADED)
         library, file = find_library('clock'), directory / 'control'
         assert library, 'tests/fault/clock.so is missing from the build'
         file.write_bytes(bytes(mmap.PAGESIZE))
@@ -74,7 +77,7 @@ class RealClock:
 
     def advance(self, seconds):
         if seconds > REAL_WAIT_SECONDS_MAX:
-            pytest.skip('a static program cannot preload the test clock')
+            pytest.skip(NOT_PRELOADED)
         time.sleep(seconds)
 
     advance_stored = advance
