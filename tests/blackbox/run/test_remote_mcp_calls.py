@@ -2,6 +2,7 @@
 import gzip
 import json
 import signal
+import time
 
 import pytest
 
@@ -360,6 +361,7 @@ def test_cancellation_without_a_session_spares_another_clients_write(connect, re
     RemoteClient(ann.run, remote, token='bob').connect()
     pending = ann.begin()
     hold.wait_entered()
+    time.sleep(0.01)  # the gateway orders clients and calls by the millisecond
     cancellation = message(method='notifications/cancelled', params={'requestId': pending.content['id']})
     assert RemoteClient(ann.run, remote, token=token).send(cancellation).status == 202
     hold.release()

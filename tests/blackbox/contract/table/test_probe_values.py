@@ -6,6 +6,7 @@ import urllib.parse
 import pytest
 from harness.clock import RealClock
 from harness.gate import command
+from harness.waiting import eventually
 
 from .entrances import ENTRANCES, Sender
 from .job import Job
@@ -266,7 +267,8 @@ def test_inconclusive_probe_ends_the_wait(start, name):
     held = job.is_refused('outcome-unknown', 'inconclusive', '403' if 'get' in job.probe else 'returned an error')
     assert 'finding out' not in held.text
     job.status = 200
-    job.is_sent()
+    eventually(lambda: not job.begin()().is_error)  # the first may get the result of a probe that was under way
+    assert job.writes() == 2
 
 
 def test_retry_waits_for_the_probe_that_starts_at_settle(start):
