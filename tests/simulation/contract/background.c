@@ -226,9 +226,13 @@ bool background_justifies(const struct submission *request)
 			count("background: a retry gets the failure");
 			return true;
 		}
-		/* The request has resumed that write, whose first attempt a crash can have lost. */
+		/*
+		 * The request has resumed that write, whose first attempt a crash can have lost. Or
+		 * that one has resumed the request's own after its 401.
+		 */
 		if ((request->status == 504 || has_error_before_resend(each, request)) &&
-		    each->arrived > request->at && (each->arrivals > 1 || world.crashed))
+		    each->arrived > request->at &&
+		    (each->arrivals > 1 || world.crashed || request->unauthorized))
 			return true;
 		if (is_refusal(request, 422, "operation-failed") && !each->executed &&
 		    may_have_given_up)
