@@ -73,6 +73,9 @@ static const char *ending_by_file(const struct submission *write, int64_t *out_s
 		int64_t duration = file_duration_ms(write->action, contract.loads[i].flags);
 		int64_t deadline = after->began + duration * MS + contract.lost;
 
+		/* A failed commit can keep the gateway from applying a file before the next. */
+		if (!is_current && trap_active_until(TRAP_FAILED_COMMIT) > contract.loads[i].at)
+			continue;
 		if (is_current && now() > noticed(world.clock_advanced))
 			deadline -= contract.gained - after->gained;
 		if (!is_current && world.crashed)
