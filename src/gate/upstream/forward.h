@@ -74,8 +74,7 @@ struct forward {
 	/* out: the transport's, once it is done */
 	enum rpc_result rpc;
 	bool has_error_class; /* `rpc` comes from a declared condition */
-	bool met_write; /* of a tool call: its server's HTTP write was the retry of an earlier one
-			 */
+	bool met_write;	      /* of a tool call: its server's HTTP write was a retry */
 	bool is_long_stopped; /* see REASON_STOPPED */
 	bool is_doubted;      /* left unknown by a redirect, a page or an error in a 2xx */
 	const char *failure;  /* why the response is missing, incomplete or doubted; or NULL */

@@ -64,8 +64,7 @@ enum breaker_verdict pause_admit(struct pause_ticket *ticket, int64_t *out_retry
 /* Learns from an attempt that has ended, or whose status is below 400. */
 void pause_record(const struct forward *forward, bool has_ended);
 
-/* The probe that its sender waited for has found the write, so writes get through. Fine for NULL.
- */
+/* Its first probe has found the write, so writes get through. Fine for NULL. */
 void pause_record_found(struct pause_ticket *ticket);
 
 /* It is not sent now, so another write may be the trial. Fine for NULL. */
