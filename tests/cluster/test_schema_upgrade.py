@@ -70,7 +70,8 @@ def test_released_database_upgrades_and_its_keys_replay(cluster, server, release
         gateway = cluster.start(**json.loads(scenario.CONFIG), data=tmp_path / 'data')
         for path in ('/plain', '/forms', '/payments', '/rejected'):
             released.test_a_finished_key_replays(gateway, upstream, recording, path)
-        eventually(lambda: cluster.sql('SELECT count(*) FROM counterfoil.owner') == '1')
+        # What the killed gateway was sending becomes unknown in the first sweep after its lease expires.
+        eventually(lambda: not gateway.operator('/api/operations?state=running').json()['operations'])
         released.test_an_unknown_outcome_is_not_sent_again(gateway, upstream, '/running')
         released.assert_unknown_outcomes_are_reported(gateway, recording)
         released.test_a_budget_keeps_its_balance(gateway, upstream)
