@@ -63,7 +63,9 @@ static void tell(struct recording *recording)
 	struct interception *run = recording->run;
 
 	loop_timer_cancel(&recording->patience);
-	if (run && recording->line.kind && !is_listed)
+	if (run && recording->is_claiming && is_listed) /* on_claimed() would be too late */
+		run_report_add(run->report, &recording->line);
+	if (run && !recording->is_claiming && recording->line.kind && !is_listed)
 		run_report_retract(run->report, &recording->line, 1);
 	if (run && !may_have_run)
 		undeclared_remove(&run->history->undeclared, recording->digest);

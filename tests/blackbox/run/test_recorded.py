@@ -143,6 +143,20 @@ def test_a_slow_store_does_not_hold_back_the_response(start_gate, plain, tmp_pat
     eventually(lambda: states(gate) == ['completed'])
 
 
+@needs_machine
+@on_sqlite
+def test_a_slow_store_does_not_hide_a_repeat_from_the_report(shell, plain):
+    machine = Machine(shell.home, shell.data)
+    shell.variables.update(machine.env)
+    agent = Agent(shell, plain, None)
+    machine.sync_ms = 3000
+    assert [agent.result('/x', {}), agent.result('/x', {})] == ['obj_1', 'obj_2']
+    machine.sync_ms = 0
+    agent.run.end()
+    [line] = [each for each in agent.run.report if 'possible duplicate' in each]
+    assert '/x' in line
+
+
 @on_sqlite
 def test_a_restore_stops_only_declared_writes(shell, plain):
     Agent(shell, plain, None).run.end()
