@@ -96,7 +96,9 @@ def test_parse_tree_of_an_undeclared_write_is_freed(start_gate, upstream, path, 
 
 def test_request_larger_than_the_budget_runs_alone(start_gate, upstream, path):
     gate = start_gate(None, config(upstream, limits={'memory': '2MiB'}))
-    assert gate.post(path, 'large', body=array(10_000), headers=JSON).status == 201
+    # It is not alone while the background work of a new gateway holds memory.
+    eventually(lambda: gate.post(path, 'large', body=array(10_000), headers=JSON).status == 201)
+    assert upstream.effects(path) == 1
 
 
 @pytest.mark.slow
