@@ -141,7 +141,7 @@ def test_silent_timeout(shell, apis, client, setup):
 @pytest.mark.parametrize('sdk', SDKS)
 def test_model_hears_of_an_approval(shell, apis, sdk):
     # Shows that a call that needs approval is answered after `max_wait`, which ends before the tools' timeout.
-    settings = quick_settings()
+    settings = quick_settings() | {'undeclared': 'record'}
     timeout_ms = re.search(r'TOOL_TIMEOUT_MS \?\? (\d+)', (shell.home / 'tools.mjs').read_text())[1]
     assert 1000 * int(settings['tokens']['max_wait'].removesuffix('s')) < int(timeout_ms)
     for action in 'refunds', 'create_issue':
