@@ -12,7 +12,8 @@ from .agent import Agent
 
 PROXY = 'mcp-remote/dist/proxy.js'
 SERVER = pathlib.Path(__file__).with_name('remote_server.mjs')
-BROWSER = '#!/usr/bin/python3\nimport sys, urllib.request\nurllib.request.urlopen(sys.argv[1], timeout=60)\n'
+# For a second sign-in, mcp-remote opens the browser before it listens for the redirect.
+BROWSER = '#!/bin/sh\nexec curl --silent --fail --location -m 60 --retry 5 --retry-connrefused "$1" >/dev/null\n'
 
 
 class Remote:
