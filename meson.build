@@ -3,7 +3,6 @@ project('counterfoil', 'c',
   license: 'Apache-2.0',
   meson_version: '>=1.0.0',
   default_options: [
-    'c_std=c11',
     'buildtype=release',
     'optimization=2',
     'b_pie=true',
@@ -12,6 +11,11 @@ project('counterfoil', 'c',
   ])
 
 cc = meson.get_compiler('c')
+assert(cc.version().version_compare(cc.get_id() == 'clang' ? '>=22' : '>=16'),
+  'Counterfoil needs GCC 16 or Clang 22, but found @0@ @1@. Set CC to a newer compiler.'
+    .format(cc.get_id(), cc.version()))
+# Debian 12's Meson has no c_std=c23.
+add_project_arguments('-std=c23', language: 'c')
 
 # The warnings every file is read under. CI adds -Dwerror=true.
 add_project_arguments(cc.get_supported_arguments([
@@ -20,6 +24,11 @@ add_project_arguments(cc.get_supported_arguments([
     '-Wformat=2', '-Wvla', '-Wundef', '-Wimplicit-fallthrough', '-Wwrite-strings',
     '-Wno-unused-parameter', '-Wno-missing-field-initializers', '-fno-strict-aliasing',
   ]), language: 'c')
+
+# Commands and keys rely on an initializer clearing all of a union, as Clang's always does.
+if cc.get_id() == 'gcc'
+  add_project_arguments('-fzero-init-padding-bits=unions', language: 'c')
+endif
 
 # char is unsigned on Arm. Parsers must treat bytes above 127 as they do where they are fuzzed.
 if host_machine.cpu_family() != 'x86_64'

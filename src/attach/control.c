@@ -29,10 +29,10 @@ struct retire_request {
 };
 enum { RETIRE_PURPOSE = 5 };
 
-_Static_assert(offsetof(struct retire_request, is_stop) == 86792 &&
-		       offsetof(struct attach_hello, protocol) == 64 &&
-		       offsetof(struct attach_reply, version) == 1032,
-	       "other releases rely on these offsets");
+static_assert(offsetof(struct retire_request, is_stop) == 86792 &&
+		      offsetof(struct attach_hello, protocol) == 64 &&
+		      offsetof(struct attach_reply, version) == 1032,
+	      "other releases rely on these offsets");
 
 enum attach_status attach_reply_set(struct attach_reply *reply, enum attach_status status,
 				    const char *format, ...)
@@ -71,7 +71,7 @@ struct sockaddr_un attach_socket_address(int directory_fd, const char *name)
 
 bool attach_message_send(int fd, const void *bytes, size_t size, const int *files, size_t count)
 {
-	_Alignas(struct cmsghdr) char control[CMSG_SPACE(PIPES_SIZE)] = {0};
+	alignas(struct cmsghdr) char control[CMSG_SPACE(PIPES_SIZE)] = {0};
 	struct iovec data = {(void *)bytes, size};
 	struct msghdr message = {.msg_iov = &data, .msg_iovlen = 1};
 
@@ -90,7 +90,7 @@ bool attach_message_send(int fd, const void *bytes, size_t size, const int *file
 
 size_t attach_message_receive(int fd, void *out, size_t size, int *out_files, size_t count)
 {
-	_Alignas(struct cmsghdr) char control[CMSG_SPACE(PIPES_SIZE)];
+	alignas(struct cmsghdr) char control[CMSG_SPACE(PIPES_SIZE)];
 	struct iovec data = {out, size};
 	struct msghdr message = {
 		.msg_iov = &data,

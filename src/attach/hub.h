@@ -7,7 +7,6 @@
 
 #include <limits.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 
 /* The report of a live run, to which the wrappers in its task add. */
 struct hub_report {

@@ -7,7 +7,6 @@
 #ifndef ATTACH_START_WAIT_H
 #define ATTACH_START_WAIT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { START_WAIT_POLL_MS = 1000 };

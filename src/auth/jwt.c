@@ -151,7 +151,7 @@ static bool signature_is_good(const struct jwks_key *key, const struct jwks_algo
 static bool verify_signature(const struct jwks_key *key, const struct jwks_algorithm *algorithm,
 			     struct str token, const struct parts *parts, struct arena *mem)
 {
-	static _Thread_local struct hash verified[VERIFIED_MAX];
+	static thread_local struct hash verified[VERIFIED_MAX];
 	struct hasher hasher;
 	struct hash digest, *slot;
 

@@ -13,7 +13,6 @@
 #include "base/str.h"
 
 #include <pthread.h>
-#include <stdbool.h>
 
 enum {
 	LIMITER_BURST = 20,

@@ -4,13 +4,13 @@
 #include <stdlib.h>
 
 enum { SIZES = 5 };
-_Static_assert(BLOCK_MIN << (SIZES - 1) == BLOCK_MAX, "one stack for each power of two");
+static_assert(BLOCK_MIN << (SIZES - 1) == BLOCK_MAX, "one stack for each power of two");
 
 struct free_block {
 	struct free_block *next;
 };
 
-static _Thread_local struct {
+static thread_local struct {
 	struct free_block *stacks[SIZES];
 	size_t room;
 } cache;

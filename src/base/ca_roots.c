@@ -8,7 +8,6 @@
 
 #include <curl/curl.h>
 #include <dirent.h>
-#include <stdbool.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>

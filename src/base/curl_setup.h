@@ -3,7 +3,6 @@
 #define BASE_CURL_SETUP_H
 
 #include <curl/curl.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 /* File names and the proxy are unset when NULL or empty. */

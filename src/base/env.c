@@ -30,8 +30,8 @@ static int64_t machine_monotonic_us(const struct env *env)
  */
 static void machine_random(const struct env *env, void *out, size_t len)
 {
-	static _Thread_local uint8_t pool[RANDOM_POOL];
-	static _Thread_local size_t left;
+	static thread_local uint8_t pool[RANDOM_POOL];
+	static thread_local size_t left;
 
 	if (len > sizeof(pool)) {
 		randombytes_buf(out, len);

@@ -8,7 +8,7 @@
 #define BASE_ENV_H
 
 #include <pthread.h>
-#include <stdbool.h>
+#include <stdckdint.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -42,7 +42,7 @@ static inline int64_t time_add(int64_t a_ms, int64_t b_ms)
 {
 	int64_t sum;
 
-	return __builtin_add_overflow(a_ms, b_ms, &sum) ? INT64_MAX : sum;
+	return ckd_add(&sum, a_ms, b_ms) ? INT64_MAX : sum;
 }
 
 static inline void env_random(const struct env *env, void *out, size_t len)

@@ -65,7 +65,7 @@ const char *fail_text(int code)
 	}
 }
 
-_Noreturn void broken(const char *what, const char *file, int line, const char *function)
+[[noreturn]] void broken(const char *what, const char *file, int line, const char *function)
 {
 	char text[512];
 	int length;

@@ -38,7 +38,7 @@ const char *fail_text(int code);
 /* Stop the process, saying what was not true. Never called for what came from outside. */
 #define require(condition)                                                                         \
 	((condition) ? (void)0 : broken(#condition, __FILE_NAME__, __LINE__, __func__))
-#define unreachable(why) broken((why), __FILE_NAME__, __LINE__, __func__)
-_Noreturn void broken(const char *what, const char *file, int line, const char *function);
+#define impossible(why) broken((why), __FILE_NAME__, __LINE__, __func__)
+[[noreturn]] void broken(const char *what, const char *file, int line, const char *function);
 
 #endif

@@ -5,7 +5,6 @@
 #ifndef BASE_LEASE_H
 #define BASE_LEASE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct lease {

@@ -17,7 +17,6 @@
 #include "base/env.h"
 #include "base/str.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum log_level { LOG_DEBUG, LOG_INFO, LOG_WARNING, LOG_ERROR };

@@ -12,7 +12,7 @@
 
 #include <malloc.h>
 #include <pthread.h>
-#include <stdbool.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -32,7 +32,7 @@ struct cached_block {
 	const void *mark; /* the cache's address, while the block is in it */
 };
 
-static _Thread_local struct {
+static thread_local struct {
 	struct cached_block *stacks[CLASSES];
 	unsigned char counts[CLASSES];
 	enum cache_state state;
@@ -82,7 +82,7 @@ void *malloc_cache_calloc(size_t count, size_t size)
 	size_t bytes;
 	void *block;
 
-	if (__builtin_mul_overflow(count, size, &bytes) || bytes > BLOCK_BYTES_MAX)
+	if (ckd_mul(&bytes, count, size) || bytes > BLOCK_BYTES_MAX)
 		return malloc_cache_real_calloc(count, size);
 	block = malloc_cache_alloc(bytes);
 	return block ? memset(block, 0, bytes) : NULL;

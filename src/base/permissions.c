@@ -4,7 +4,6 @@
 #include "base/env.h"
 #include "base/log.h"
 
-#include <stdbool.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>

@@ -4,7 +4,6 @@
 
 #include "base/str.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct progress {

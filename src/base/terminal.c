@@ -4,8 +4,6 @@
  */
 #include "base/terminal.h"
 
-#include <stdbool.h>
-
 enum { NO_UTF8 = -1, ESCAPE_MAX = 12 };
 
 /* The code point at the start of `text` and its length in bytes; NO_UTF8 and 1. */

@@ -7,8 +7,6 @@
 
 #include "base/str.h"
 
-#include <stdbool.h>
-
 /* The full name of the command that `word` means after the command `parent`; or NULL. */
 const char *alias_of_command(const char *parent, const char *word);
 

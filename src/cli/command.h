@@ -14,7 +14,6 @@
 #include "base/buf.h"
 #include "core/operation.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 

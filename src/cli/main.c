@@ -17,7 +17,6 @@
 #include <openssl/crypto.h>
 #include <sodium.h>
 #include <sqlite3.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>

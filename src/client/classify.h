@@ -11,7 +11,6 @@
 #include "base/str.h"
 #include "json/json.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum meaning {

@@ -12,8 +12,6 @@
 #include "base/env.h"
 #include "base/str.h"
 
-#include <stdbool.h>
-
 enum {
 	STEP_NAME_MAX = 255, /* bytes of a task, and of a step */
 	STEP_URL_MAX = 8192, /* bytes of a URL */

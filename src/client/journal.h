@@ -22,7 +22,6 @@
 #include "client/identity.h"
 #include "client/payload.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

@@ -41,8 +41,8 @@ static const char schema[] =
 	"CREATE INDEX event_entry ON event (entry, at_ms);"
 	"PRAGMA application_id = 1128679985;"
 	"PRAGMA user_version = 1;";
-_Static_assert(APPLICATION_ID == 1128679985, "the schema stamps another application");
-_Static_assert(FORMAT == 1, "the schema stamps another format");
+static_assert(APPLICATION_ID == 1128679985, "the schema stamps another application");
+static_assert(FORMAT == 1, "the schema stamps another format");
 
 static const char pragmas[] = "PRAGMA journal_mode = DELETE;"
 			      "PRAGMA synchronous = EXTRA;"

@@ -8,7 +8,6 @@
 #ifndef CLIENT_LEFT_H
 #define CLIENT_LEFT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { LEFT_MAX = 64 }; /* claims that are remembered; one more takes the place of the oldest */

@@ -30,8 +30,8 @@ enum {
 			COUNTERFOIL_INSECURE
 };
 
-_Static_assert((int)COUNTERFOIL_TOKEN_SIZE > (int)TOKEN_MAX,
-	       "a token has room in what callers give");
+static_assert((int)COUNTERFOIL_TOKEN_SIZE > (int)TOKEN_MAX,
+	      "a token has room in what callers give");
 
 /* Texts of a request, each a copy of its own, or NULL. */
 enum library_text {
@@ -70,7 +70,7 @@ struct counterfoil_result {
 	struct buf json; /* empty: not asked for yet */
 };
 
-static _Thread_local struct journal_error last_error;
+static thread_local struct journal_error last_error;
 
 /*
  * env_machine keeps random bytes for later, which a forked child would draw again: two new actions

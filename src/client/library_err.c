@@ -19,7 +19,7 @@ void log_to_stderr(enum log_level level, const char *event, const char *name, co
 {
 }
 
-_Noreturn void broken(const char *what, const char *file, int line, const char *function)
+[[noreturn]] void broken(const char *what, const char *file, int line, const char *function)
 {
 	fprintf(stderr, "libcounterfoil: %s:%d: %s: assertion failed: %s\n", file, line, function,
 		what);

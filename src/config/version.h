@@ -2,7 +2,6 @@
 #ifndef CONFIG_VERSION_H
 #define CONFIG_VERSION_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* The file that a run names. It also applies to the run's MCP servers that it lists. */

@@ -12,7 +12,6 @@
 #include "base/hash.h"
 #include "base/str.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* The numbers are stored; they never change. */

@@ -97,7 +97,7 @@ static const char *read_field(const char *text, char conversion, struct tm *part
 	case 'z':
 		return read_zone(skip_spaces(text), &parts->tm_gmtoff);
 	default:
-		unreachable("formats are constants");
+		impossible("formats are constants");
 	}
 }
 

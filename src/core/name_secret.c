@@ -134,7 +134,7 @@ static uint8_t is_sensitive(struct str name)
 /* Every name in every write is asked about, also within its strings. */
 bool name_is_sensitive(struct str name)
 {
-	static _Thread_local struct name_cache cache;
+	static thread_local struct name_cache cache;
 
 	return name_cache_get(&cache, name, is_sensitive);
 }

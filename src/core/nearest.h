@@ -6,8 +6,6 @@
 
 #include "base/str.h"
 
-#include <stdbool.h>
-
 enum { NEAREST_LENGTH_MAX = 64 }; /* longer names resemble nothing */
 
 /*

@@ -19,7 +19,6 @@
 
 #include "base/str.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* The numbers are stored; they never change. */

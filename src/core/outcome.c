@@ -232,5 +232,5 @@ const char *advice_name(enum advice advice)
 	case ADVICE_STOP:
 		return "stop";
 	}
-	unreachable("an advice is one of its words");
+	impossible("an advice is one of its words");
 }

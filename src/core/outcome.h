@@ -9,7 +9,6 @@
 #include "base/hash.h"
 #include "core/operation.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* The numbers are stored; they never change. */

@@ -9,8 +9,6 @@
 
 #include "base/str.h"
 
-#include <stdbool.h>
-
 enum {
 	SECRET_NAME_MAX = 64,
 	SECRET_VALUE_MAX = 16 * 1024, /* bytes */

@@ -4,7 +4,6 @@
 #ifndef DRILL_INIT_H
 #define DRILL_INIT_H
 
-#include <stdbool.h>
 #include <stdio.h>
 
 enum { DRILL_INIT_UNFIT = 1 };

@@ -14,7 +14,7 @@
 enum { MESSAGE_MAX = 8192 };
 enum { MESSAGE_FAULTS_MAX = 3 }; /* validation errors quoted in `message` */
 
-_Static_assert((int)PROBLEM_COUNT <= (int)METRICS_PROBLEMS, "every problem has its counter");
+static_assert((int)PROBLEM_COUNT <= (int)METRICS_PROBLEMS, "every problem has its counter");
 
 static const struct problem_kind kinds[PROBLEM_COUNT] = {
 	[PROBLEM_NONE] = {"none", 500, "No problem", ADVICE_STOP, 0, NULL},

@@ -7,8 +7,6 @@
 #include "base/arena.h"
 #include "store/store.h"
 
-#include <stdbool.h>
-
 /*
  * The value of `name` in a query ("a=1&b=2"), decoded, in `mem`. False: it is not there, or
  * cannot be decoded.

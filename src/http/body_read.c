@@ -213,7 +213,7 @@ static int next_extension_stage(int stage, char c)
 	case STAGE_EXTENSION_UNQUOTED:
 		return after_extension(c);
 	default:
-		unreachable("not inside an extension");
+		impossible("not inside an extension");
 	}
 }
 
@@ -261,6 +261,6 @@ static int next_trailer_stage(int stage, char c)
 	case STAGE_END_LF:
 		return c == '\n' ? STAGE_DONE : STAGE_NONE;
 	default:
-		unreachable("not inside the trailers");
+		impossible("not inside the trailers");
 	}
 }

@@ -13,7 +13,6 @@
 #include "base/buf.h"
 #include "base/str.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Outcomes of reading. */

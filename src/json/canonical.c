@@ -85,7 +85,7 @@ static int write_value(struct walk *walk, const struct json_value *value)
 	case JSON_OBJECT:
 		return open_level(walk, value);
 	}
-	unreachable("a JSON value of no type");
+	impossible("a JSON value of no type");
 }
 
 static int add_levels(struct walk *walk)

@@ -59,8 +59,8 @@ struct reader {
 	struct json_fault fault;
 };
 
-_Static_assert(sizeof(struct json_value) == 48 || sizeof(void *) != 8,
-	       "json.h promises what a value costs");
+static_assert(sizeof(struct json_value) == 48 || sizeof(void *) != 8,
+	      "json.h promises what a value costs");
 
 const struct json_limits json_limits_default = {
 	.depth = 128,

@@ -120,7 +120,7 @@ static const char *why_ended(const struct call *call, enum call_result result)
 	case CALL_FILTER_FAILED:
 		return call->filter->failure;
 	}
-	unreachable("every result has a text");
+	impossible("every result has a text");
 }
 
 static void keep_error(struct call *call, enum call_result result, const char *reason)

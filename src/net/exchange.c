@@ -25,7 +25,7 @@ struct exchange *exchange_new(struct connection *connection)
 {
 	struct exchange *exchange = block_alloc(BLOCK_MIN);
 
-	_Static_assert(sizeof(*exchange) <= BLOCK_MIN, "it fits");
+	static_assert(sizeof(*exchange) <= BLOCK_MIN, "it fits");
 	if (!exchange)
 		return NULL;
 	*exchange = (struct exchange){.connection = connection};

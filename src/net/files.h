@@ -12,7 +12,6 @@
 #ifndef NET_FILES_H
 #define NET_FILES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

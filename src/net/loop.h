@@ -12,7 +12,6 @@
 #include "base/log.h"
 
 #include <pthread.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <uv.h>
 

@@ -19,8 +19,8 @@
 
 enum { PIECE_SIZE = 16 * 1024, PIECES_MAX = 64 /* the largest pipe */, EXIT_NOT_RUN = 127 };
 
-static _Noreturn void execute(char **words, char **variables, const char *directory,
-			      const int streams[3])
+[[noreturn]] static void execute(char **words, char **variables, const char *directory,
+				 const int streams[3])
 {
 	sigset_t none;
 

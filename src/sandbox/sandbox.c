@@ -235,7 +235,7 @@ static void act(struct visit *visit)
 		send_decline(visit);
 		return;
 	}
-	unreachable("an ending without a case");
+	impossible("an ending without a case");
 }
 
 /* -- the end ----------------------------------------------------------------------- */

@@ -7,7 +7,6 @@
 #include "core/operation.h"
 #include "vault/vault.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct audit_state {

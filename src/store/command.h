@@ -18,7 +18,6 @@
 #include "store/named.h"
 #include "store/record.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum store_kind {

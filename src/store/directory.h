@@ -2,7 +2,6 @@
 #ifndef STORE_DIRECTORY_H
 #define STORE_DIRECTORY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct log;

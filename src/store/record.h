@@ -13,7 +13,6 @@
 #include "core/operation.h"
 #include "core/outcome.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* The upstream's answer, as it is replayed. */

@@ -39,7 +39,6 @@
 #include "store/command.h"
 #include "vault/vault.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

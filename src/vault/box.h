@@ -16,7 +16,6 @@
 #include "base/str.h"
 #include "vault/vault.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

@@ -7,8 +7,6 @@
 #include "base/buf.h"
 #include "base/str.h"
 
-#include <stdbool.h>
-
 /* Where a reason is written to. */
 struct reason {
 	char *text;

@@ -22,10 +22,10 @@ enum {
 	MEMORY_KIB = 64 * 1024,
 	PATH_SIZE = 4096,
 };
-_Static_assert((int)VAULT_SECRET_SIZE == (int)crypto_aead_xchacha20poly1305_ietf_KEYBYTES, "key");
-_Static_assert((int)VAULT_NONCE_SIZE == (int)crypto_aead_xchacha20poly1305_ietf_NPUBBYTES, "nonce");
-_Static_assert((int)VAULT_TAG_SIZE == (int)crypto_aead_xchacha20poly1305_ietf_ABYTES, "tag");
-_Static_assert((int)VAULT_SALT_SIZE == (int)crypto_pwhash_argon2id_SALTBYTES, "salt");
+static_assert((int)VAULT_SECRET_SIZE == (int)crypto_aead_xchacha20poly1305_ietf_KEYBYTES, "key");
+static_assert((int)VAULT_NONCE_SIZE == (int)crypto_aead_xchacha20poly1305_ietf_NPUBBYTES, "nonce");
+static_assert((int)VAULT_TAG_SIZE == (int)crypto_aead_xchacha20poly1305_ietf_ABYTES, "tag");
+static_assert((int)VAULT_SALT_SIZE == (int)crypto_pwhash_argon2id_SALTBYTES, "salt");
 
 const char master_own_name[] = "master.key", master_next_name[] = "master.key.next";
 

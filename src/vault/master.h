@@ -7,8 +7,6 @@
 #include "vault/box.h"
 #include "vault/files.h"
 
-#include <stdbool.h>
-
 /* Is it the file beside vault.json, which the vault makes and replaces by itself? */
 bool master_is_own(const struct vault_master *master);
 

@@ -22,8 +22,8 @@ enum {
 	HEAD_SIZE = 5,
 	PLACE_SIZE = 512,
 };
-_Static_assert((int)VAULT_OVERHEAD == HEAD_SIZE + (int)VAULT_NONCE_SIZE + (int)VAULT_TAG_SIZE,
-	       "what sealing adds");
+static_assert((int)VAULT_OVERHEAD == HEAD_SIZE + (int)VAULT_NONCE_SIZE + (int)VAULT_TAG_SIZE,
+	      "what sealing adds");
 
 static const struct ring_key *key_by_number(const struct vault *vault, uint32_t number)
 {

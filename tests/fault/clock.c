@@ -14,7 +14,6 @@
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
@@ -131,7 +130,7 @@ int clock_gettime(clockid_t clock_id, struct timespec *tp)
  */
 int epoll_pwait(int fd, struct epoll_event *events, int maxevents, int timeout, const sigset_t *ss)
 {
-	static _Thread_local int64_t advances_seen;
+	static thread_local int64_t advances_seen;
 	bool is_timed = control && timeout >= 0;
 	int count =
 		(int)syscall(SYS_epoll_pwait, fd, events, maxevents,
@@ -162,7 +161,7 @@ static int64_t time_left_ns(int64_t deadline_ns)
  */
 static int wait_one_slice(pthread_cond_t *condition, pthread_mutex_t *mutex, int64_t deadline_ns)
 {
-	static _Thread_local struct wait wait;
+	static thread_local struct wait wait;
 	int64_t real = real_ns(), left_ns = time_left_ns(deadline_ns);
 	int64_t slice_ns = (int64_t)SLICE_MS * NS_PER_MS;
 	struct timespec end;

@@ -24,7 +24,7 @@ struct wrapper {
 	char directory[STORE_DIRECTORY_SIZE]; /* removed on close; empty: the test owns it */
 };
 
-static _Thread_local struct wrapper armed;
+static thread_local struct wrapper armed;
 
 int real_committer_start(struct engine *take_engine, const struct env *env, struct log *log,
 			 struct store **out_store) __asm__("__real_committer_start");

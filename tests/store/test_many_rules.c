@@ -14,7 +14,7 @@ enum {
 	AT_ONCE = 250, /* commands submitted together */
 	CHECKED = 37,  /* every so many-th is looked at in the end */
 };
-_Static_assert(2 * IDENTITIES * ROUNDS > TOKENS_RUN + TOKENS_UNDO_MAX, "more than one run");
+static_assert(2 * IDENTITIES * ROUNDS > TOKENS_RUN + TOKENS_UNDO_MAX, "more than one run");
 
 static struct world world;
 static struct operation_id newest[IDENTITIES];

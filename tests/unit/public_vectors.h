@@ -2,7 +2,6 @@
 #ifndef TESTS_UNIT_PUBLIC_VECTORS_H
 #define TESTS_UNIT_PUBLIC_VECTORS_H
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>

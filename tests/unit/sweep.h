@@ -5,7 +5,6 @@
 #ifndef TESTS_SWEEP_H
 #define TESTS_SWEEP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
 

@@ -308,7 +308,7 @@ struct observers {
 	struct note_verifier keys[SETTINGS_PLACES_MAX];
 	size_t count;
 };
-_Static_assert((int)SETTINGS_PLACES_MAX <= (int)AUDIT_HEAD_WITNESSES_MAX, "all are asked about");
+static_assert((int)SETTINGS_PLACES_MAX <= (int)AUDIT_HEAD_WITNESSES_MAX, "all are asked about");
 
 static void read_observers(const struct settings *settings, struct observers *out_observers)
 {

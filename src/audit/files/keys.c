@@ -20,8 +20,8 @@
 #include <unistd.h>
 
 enum { KEY_SIZE = 32 };
-_Static_assert((int)KEY_SIZE == (int)NOTE_SEED_SIZE && (int)KEY_SIZE == (int)ENTRY_KEY_SIZE,
-	       "both keys have one size");
+static_assert((int)KEY_SIZE == (int)NOTE_SEED_SIZE && (int)KEY_SIZE == (int)ENTRY_KEY_SIZE,
+	      "both keys have one size");
 
 enum { KEY_NAME_MAX = 40, SEALED_SIZE = KEY_SIZE + VAULT_OVERHEAD, UNSEAL_MEMORY = 1024 };
 

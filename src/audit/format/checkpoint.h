@@ -18,7 +18,6 @@
 #include "base/hash.h"
 #include "base/str.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

@@ -27,9 +27,9 @@ enum { FLAG_ENCRYPTED = 1 };
 
 static const char magic[] = {'C', 'F', 'A', '1'};
 
-_Static_assert(ENTRY_TAG_SIZE == crypto_aead_xchacha20poly1305_ietf_ABYTES, "the tag's size");
-_Static_assert(ENTRY_KEY_SIZE == crypto_aead_xchacha20poly1305_ietf_KEYBYTES, "the key's size");
-_Static_assert(ENTRY_NONCE_SIZE == crypto_aead_xchacha20poly1305_ietf_NPUBBYTES, "the nonce's");
+static_assert(ENTRY_TAG_SIZE == crypto_aead_xchacha20poly1305_ietf_ABYTES, "the tag's size");
+static_assert(ENTRY_KEY_SIZE == crypto_aead_xchacha20poly1305_ietf_KEYBYTES, "the key's size");
+static_assert(ENTRY_NONCE_SIZE == crypto_aead_xchacha20poly1305_ietf_NPUBBYTES, "the nonce's");
 
 void entry_key_init(struct entry_key *key, const uint8_t secret[ENTRY_KEY_SIZE])
 {

@@ -35,7 +35,6 @@
 #include "base/buf.h"
 #include "base/hash.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { EPOCH_NOTE_MAX = 2048 }; /* bytes of such a note as we write it */

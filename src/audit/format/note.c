@@ -25,7 +25,7 @@ enum {
 	KEY_TEXT = 44,	     /* base64 of algorithm and key */
 };
 
-_Static_assert(NOTE_NAME_MAX + 1 + ID_DIGITS + 1 + KEY_TEXT < NOTE_KEY_MAX, "a key fits");
+static_assert(NOTE_NAME_MAX + 1 + ID_DIGITS + 1 + KEY_TEXT < NOTE_KEY_MAX, "a key fits");
 
 static const struct str dash = {"\xe2\x80\x94 ", 4};
 
@@ -243,7 +243,7 @@ bool note_next(struct str *signatures, struct note_signature *out_signature)
 	*signatures = str_from_index(*signatures, end + 1);
 	if (!read_line(str_of(out_signature->line.at, end), &out_signature->name,
 		       &out_signature->coded))
-		unreachable("note_read() has read all lines");
+		impossible("note_read() has read all lines");
 	out_signature->id = 0;
 	/* Else its id has no signature behind it: is_coded() let none in. */
 	if (base64_read(str_of(out_signature->coded.at, ID_TEXT), start, sizeof(start), &len))

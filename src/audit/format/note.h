@@ -18,7 +18,6 @@
 #include "base/buf.h"
 #include "base/str.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

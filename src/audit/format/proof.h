@@ -21,7 +21,6 @@
 #include "base/buf.h"
 #include "base/str.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { PROOF_EXTRA_MAX = 65535, PROOF_SIZE_MAX = NOTE_SIZE_MAX + 100000 };

@@ -133,7 +133,7 @@ const char *publisher_read_ours(const struct publisher *publisher, const struct 
 	case NOTE_BAD_SIGNATURE:
 		return "has an invalid signature";
 	}
-	unreachable("a note is one of three");
+	impossible("a note is one of three");
 }
 
 static int load(struct publisher *publisher, const char *path, char *why, size_t why_size)

@@ -43,7 +43,6 @@
 #include "base/str.h"
 #include "json/json.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { VERIFY_CHECKPOINTS_MAX = 1 << 24, VERIFY_WHY_MAX = 240 };

@@ -10,7 +10,6 @@
 
 #include "cli/data_place.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /*

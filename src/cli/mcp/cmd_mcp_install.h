@@ -2,8 +2,6 @@
 #ifndef CLI_MCP_CMD_MCP_INSTALL_H
 #define CLI_MCP_CMD_MCP_INSTALL_H
 
-#include <stdbool.h>
-
 struct install_offer {
 	const char *const *files; /* the hosts' files, then NULL */
 	bool are_named;		  /* by the user */

@@ -8,7 +8,6 @@
 #define CLI_MCP_STABLE_PROGRAM_H
 
 #include <limits.h>
-#include <stdbool.h>
 
 enum stable_update { STABLE_UNCHANGED, STABLE_COPIED, STABLE_FAILED };
 

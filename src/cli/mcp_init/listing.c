@@ -93,7 +93,7 @@ static const char *watch_reach(void *owner, int64_t *until_ms)
 }
 
 /* The alarm ends a write to a server that has stopped reading. */
-static _Noreturn void run_job(struct job *job, struct arena *mem)
+[[noreturn]] static void run_job(struct job *job, struct arena *mem)
 {
 	unsigned seconds = job->launch->runs_bridge ? BRIDGE_SECONDS : LIST_SECONDS;
 	mcp_list_watch *watch = job->launch->runs_bridge ? watch_sign_in : NULL;

@@ -40,7 +40,7 @@ static struct run_target *add(const struct command_call *call, struct str text,
 		if (host_equal(&shared->targets[i].host, &host))
 			return &shared->targets[i];
 	}
-	_Static_assert((int)COMMAND_VALUES_MAX <= (int)RUN_TARGETS_MAX, "each value adds one");
+	static_assert((int)COMMAND_VALUES_MAX <= (int)RUN_TARGETS_MAX, "each value adds one");
 	shared->targets[shared->target_count] = (struct run_target){.host = host};
 	return &shared->targets[shared->target_count++];
 }

@@ -10,8 +10,6 @@
 #include "base/arena.h"
 #include "base/buf.h"
 
-#include <stdbool.h>
-
 enum { TABLE_COLUMNS_MAX = 16 };
 
 struct table_column {

@@ -436,6 +436,6 @@ int value_read_of_action(struct reading *reading, const struct setting *setting,
 	case KIND_NUMBER:
 		return read_number(reading, setting, member, node);
 	default:
-		unreachable("a kind without a reader");
+		impossible("a kind without a reader");
 	}
 }

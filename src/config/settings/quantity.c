@@ -7,6 +7,7 @@
 #include "config/settings/values.h"
 
 #include <ctype.h>
+#include <stdckdint.h>
 
 enum { FRACTION_DIGITS_MAX = 6, MINUTE_MS = 60000, HOUR_MS = 3600000, DAY_MS = 86400000 };
 
@@ -94,8 +95,8 @@ static bool take_term(struct str *rest, const struct unit *units, struct term *o
 	take_while(rest, isblank);
 	fraction *= out->factor;
 	out->is_exact = fraction % divisor == 0;
-	return out->factor && !__builtin_mul_overflow(whole, out->factor, &whole) &&
-	       !__builtin_add_overflow(whole, fraction / divisor, &out->value);
+	return out->factor && !ckd_mul(&whole, whole, out->factor) &&
+	       !ckd_add(&out->value, whole, fraction / divisor);
 }
 
 /* One or more terms, largest unit first. */
@@ -106,7 +107,7 @@ static bool add_terms(struct str text, const struct unit *units, int64_t *sum)
 
 	do {
 		if (!take_term(&text, units, &term) || !term.is_exact || term.factor >= previous ||
-		    __builtin_add_overflow(*sum, term.value, sum))
+		    ckd_add(sum, *sum, term.value))
 			return false;
 		previous = term.factor;
 	} while (text.len > 0);

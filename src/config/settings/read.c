@@ -561,6 +561,6 @@ static int read_list(struct reading *reading, const struct setting *setting, voi
 	case KIND_CONDITIONS:
 		return value_read_of_rule(reading, setting, member, node);
 	default:
-		unreachable("a list without a reader");
+		impossible("a list without a reader");
 	}
 }

@@ -461,6 +461,6 @@ int value_read_of_rule(struct reading *reading, const struct setting *setting, v
 	case KIND_CONDITIONS:
 		return read_conditions(reading, setting, member, node);
 	default:
-		unreachable("a kind without a reader");
+		impossible("a kind without a reader");
 	}
 }

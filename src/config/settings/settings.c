@@ -142,7 +142,7 @@ static bool is_same(const struct setting *setting, const struct settings *old,
 	case KIND_CHOICE:
 		return memcmp(a, b, sizeof(int)) == 0;
 	default:
-		unreachable("a setting of this kind cannot need a restart");
+		impossible("a setting of this kind cannot need a restart");
 	}
 }
 

@@ -12,8 +12,6 @@
 #include "config/report.h"
 #include "json/json.h"
 
-#include <stdbool.h>
-
 enum node_kind { NODE_SCALAR, NODE_LIST, NODE_MAP };
 
 /* The position after a node's last character, counted as in struct place. */

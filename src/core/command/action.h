@@ -14,7 +14,6 @@
 #include "core/outcome.h"
 #include "json/json.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum field_type {

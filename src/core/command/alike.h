@@ -12,8 +12,6 @@
 #include "base/arena.h"
 #include "base/str.h"
 
-#include <stdbool.h>
-
 /*
  * `text` as the freest of them have it, but for the case of ASCII letters: compare two with
  * str_equal_nocase(). A part of `text`, or in `mem`. What is not UTF-8 stays as it is written.

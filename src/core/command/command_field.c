@@ -46,7 +46,7 @@ int field_read(struct reading *reading, const struct spot *spot, struct json_val
 	case FIELD_TIMESTAMP:
 		return read_timestamp(reading, spot, given, out_value);
 	default:
-		unreachable("a field with something inside is not read here");
+		impossible("a field with something inside is not read here");
 	}
 }
 
@@ -479,5 +479,5 @@ int field_equal(struct reading *reading, const struct json_value *a, const struc
 	case JSON_OBJECT:
 		return equal_texts(reading, a, b, out_is_equal);
 	}
-	unreachable("a JSON value of no type");
+	impossible("a JSON value of no type");
 }

@@ -6,8 +6,6 @@
 
 #include "base/str.h"
 
-#include <stdbool.h>
-
 enum { MATCHER_INVALID = 1, MATCHER_UNDECIDED = 2 };
 
 enum {

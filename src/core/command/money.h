@@ -7,7 +7,6 @@
 #include "base/str.h"
 #include "json/json.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum money_fault {

@@ -12,7 +12,6 @@
 #include "base/arena.h"
 #include "base/str.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum { ROUTE_SEGMENTS_MAX = 32 };

@@ -16,7 +16,6 @@
 #include "core/outcome.h"
 #include "json/json.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -416,7 +416,7 @@ static int write_body(struct making *making)
 	case BODY_OPAQUE:
 		return write_digest(making);
 	}
-	unreachable("a body is of one of its kinds");
+	impossible("a body is of one of its kinds");
 }
 
 /* Defaults apply to an omitted body. Required fields do only if a rule may depend on them. */

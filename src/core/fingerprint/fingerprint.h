@@ -28,7 +28,6 @@
 #include "core/command/command.h"
 #include "core/path.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum { FINGERPRINT_HEADERS_MAX = 64 }; /* selected header lines of one request */

@@ -23,7 +23,7 @@ enum {
 	ENTRY_OVERHEAD = 2 + DIGEST_SIZE,
 	KIND_OTHERS = 255,
 };
-_Static_assert(HEADER_DIGEST_KEY_SIZE == crypto_shorthash_KEYBYTES, "a SipHash key");
+static_assert(HEADER_DIGEST_KEY_SIZE == crypto_shorthash_KEYBYTES, "a SipHash key");
 
 static const char others_name[] = "*";
 

@@ -251,7 +251,7 @@ static void read_doubts(const struct rule_response *response, const struct json_
 static void read_success(const struct rule_conditions *conditions, const struct json_value *value,
 			 struct response_facts *facts)
 {
-	_Static_assert(RULE_CONDITIONS_MAX <= 32, "each has a bit in response_facts.confirms");
+	static_assert(RULE_CONDITIONS_MAX <= 32, "each has a bit in response_facts.confirms");
 	size_t contradicted = 0;
 
 	for (size_t i = 0; i < conditions->count; i++) {

@@ -136,7 +136,7 @@ static int value_text(struct looking *looking, const struct json_value *value,
 	case JSON_OBJECT:
 		return json_canonical_str(value, looking->mem, &out_part->text);
 	}
-	unreachable("a JSON value of no type");
+	impossible("a JSON value of no type");
 }
 
 static const struct json_value *value_at(const struct looking *looking, struct str pointer)

@@ -19,7 +19,7 @@ enum { SENT_WITHIN_MS = 5000, MOMENTS_MAX = 8 };
 enum { WHEN_DONE = -1 };
 static const int moments_ms[] = {0, 1, 3, 10, 30, 100, WHEN_DONE};
 enum { MOMENT_COUNT = sizeof(moments_ms) / sizeof(moments_ms[0]) };
-_Static_assert((int)MOMENT_COUNT <= (int)MOMENTS_MAX, "a sweep is short");
+static_assert((int)MOMENT_COUNT <= (int)MOMENTS_MAX, "a sweep is short");
 
 struct sweep {
 	int told_success; /* retries */

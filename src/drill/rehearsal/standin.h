@@ -10,7 +10,6 @@
 
 #include "core/command/rule.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* A POST below this path is a search, not a write. */

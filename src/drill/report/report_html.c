@@ -22,7 +22,7 @@ enum {
 	TIP = 7,   /* of an arrow: as long, and half as wide to each side */
 	CROSS = 4, /* of one that was lost: half its width */
 };
-_Static_assert(DRILL_ACTORS *LANE == 160 && HEIGHT == 16, "the style has the drawing's size");
+static_assert(DRILL_ACTORS * LANE == 160 && HEIGHT == 16, "the style has the drawing's size");
 
 static const char head[] =
 	"<!doctype html>\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n"

@@ -9,7 +9,6 @@
 
 #include "base/arena.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum drill_verdict {

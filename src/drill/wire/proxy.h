@@ -15,7 +15,6 @@
 
 #include "drill/report/result.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

@@ -11,7 +11,6 @@
 #include "base/arena.h"
 #include "base/str.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -10,7 +10,6 @@
 #include "base/arena.h"
 #include "base/str.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

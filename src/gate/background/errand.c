@@ -265,7 +265,7 @@ static void looked_up(struct ask *ask)
 			not_sent(errand, -1, ask->why);
 		return;
 	}
-	unreachable("an inquiry ends one of three ways");
+	impossible("an inquiry ends one of three ways");
 }
 
 static void look_up(struct errand *errand)

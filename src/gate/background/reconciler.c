@@ -587,7 +587,7 @@ static void act(struct trial *trial, enum probe_result probe)
 			trial_postpone(trial, INT64_MAX);
 		return;
 	default:
-		unreachable("no other step belongs to a reconciliation attempt");
+		impossible("no other step belongs to a reconciliation attempt");
 	}
 }
 
@@ -609,7 +609,7 @@ static void judge(struct trial *trial)
 		act(trial, PROBE_INCONCLUSIVE);
 		return;
 	}
-	unreachable("an inquiry ends one of three ways");
+	impossible("an inquiry ends one of three ways");
 }
 
 /* Why a probe that began after probe.settle decided nothing; otherwise empty. */

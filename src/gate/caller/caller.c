@@ -205,7 +205,7 @@ static enum problem identify(struct worker *worker, struct exchange *exchange,
 	case SETTINGS_ACCOUNTS_HEADER:
 		return caller_by_headers(worker, exchange, out_caller, out_refusal);
 	}
-	unreachable("the settings have no other way to tell an account");
+	impossible("the settings have no other way to tell an account");
 }
 
 enum problem caller_identify(struct worker *worker, struct exchange *exchange,

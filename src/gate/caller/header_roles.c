@@ -117,7 +117,7 @@ static uint8_t classify_cookie(struct str name)
 
 static enum header_role role_of_header(const struct settings *settings, struct str name)
 {
-	static _Thread_local struct name_cache cache;
+	static thread_local struct name_cache cache;
 	uint8_t traits = name_cache_get(&cache, name, classify_header);
 
 	if (name_is_listed(name, &settings->accounts.tenant_headers))
@@ -136,7 +136,7 @@ static enum header_role role_of_header(const struct settings *settings, struct s
 
 static enum header_role role_of_cookie(const struct settings *settings, struct str name)
 {
-	static _Thread_local struct name_cache cache;
+	static thread_local struct name_cache cache;
 	enum header_role role = name_cache_get(&cache, name, classify_cookie);
 
 	return role == HEADER_UNKNOWN && tenant_may_select(settings, name) ? HEADER_TENANT : role;
@@ -180,7 +180,7 @@ static uint8_t classify_transport(struct str name)
 
 bool header_is_transport(struct header_name name)
 {
-	static _Thread_local struct name_cache cache;
+	static thread_local struct name_cache cache;
 
 	if (name.kind == HEADER_PREFERENCE)
 		return role_of_preference(name.text) == HEADER_IGNORED;
@@ -199,7 +199,7 @@ static uint8_t classify_name(struct str name)
 
 enum header_role header_role_of(const struct settings *settings, struct header_name name)
 {
-	static _Thread_local struct name_cache cache;
+	static thread_local struct name_cache cache;
 	enum header_role role = header_role_as_stored(settings, name);
 	uint8_t traits;
 
@@ -240,7 +240,7 @@ static uint8_t is_vendors_cookie(struct str name)
 
 bool header_is_ignored(const struct settings *settings, struct header_name name)
 {
-	static _Thread_local struct name_cache cache;
+	static thread_local struct name_cache cache;
 	const struct text_list *headers = &settings->tokens.ignore_headers;
 
 	if (header_is_parameter(name))

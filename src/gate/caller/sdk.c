@@ -208,7 +208,7 @@ static enum sdk detect_soap(const struct http_request *request, struct str agent
 
 enum sdk sdk_detect(const struct http_request *request)
 {
-	static _Thread_local struct name_cache by_product, by_words;
+	static thread_local struct name_cache by_product, by_words;
 	struct str agent = http_request_value(request, STR("User-Agent"));
 	enum sdk sdk = name_cache_get(&by_product, agent, detect_by_user_agent);
 	enum sdk soap = sdk == SDK_AWS ? SDK_NONE : detect_soap(request, agent);

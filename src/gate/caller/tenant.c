@@ -71,7 +71,7 @@ static uint8_t classify(struct str name)
 
 static uint8_t traits_of(struct str name)
 {
-	static _Thread_local struct name_cache cache;
+	static thread_local struct name_cache cache;
 
 	return name_cache_get(&cache, name, classify);
 }

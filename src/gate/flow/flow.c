@@ -76,7 +76,7 @@ static void check_move(enum step from, enum step to)
 		return;
 	snprintf(what, sizeof(what), "%s may not go to %s", flow[from].name,
 		 to < STEP_COUNT ? flow[to].name : "an invalid step");
-	unreachable(what);
+	impossible(what);
 }
 
 static void run_from(struct request *request, enum step next)

@@ -271,7 +271,7 @@ static struct next_action reconcile(const struct next_facts *facts)
 		return is_early(facts) ? after_early_result(facts)
 				       : action_of(NEXT_RECORD_FAILURE, CAUSE_NONE, 0);
 	}
-	unreachable("a probe has one of four results");
+	impossible("a probe has one of four results");
 }
 
 /* -- 3. whether the gateway sends the write ---------------------------------------- */

@@ -7,7 +7,7 @@
 
 enum { TOUCH_MS = 60000 }; /* the resolution of the idle timeout */
 
-_Static_assert((int)SIGN_IN_TEXT == (int)SESSION_TEXT, "a row holds a CSRF token");
+static_assert((int)SIGN_IN_TEXT == (int)SESSION_TEXT, "a row holds a CSRF token");
 
 static struct sign_in_table table_of(struct peers *peers)
 {

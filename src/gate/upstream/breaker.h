@@ -7,7 +7,6 @@
 #ifndef GATE_BREAKER_H
 #define GATE_BREAKER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

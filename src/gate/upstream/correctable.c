@@ -14,7 +14,7 @@
 
 enum { RESPONSE_MAX = 256 * 1024 }; /* a claim may read every refusal of its key */
 
-_Static_assert(_Alignof(struct correctable_digests) == 1, "stored without padding");
+static_assert(alignof(struct correctable_digests) == 1, "stored without padding");
 
 /* These are written by the gateway, so a client cannot correct them. */
 static const char own_names[] = "Via X-Forwarded-* X-Request-Id Accept-Encoding Host";

@@ -5,8 +5,6 @@
 #ifndef MCP_PROCESS_REFUSAL_H
 #define MCP_PROCESS_REFUSAL_H
 
-#include <stdbool.h>
-
 struct mcp_messages {
 	int stderr_fd, copy_fd; /* -1: they could not be opened, so nothing is collected */
 };

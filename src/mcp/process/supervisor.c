@@ -22,7 +22,7 @@
 
 enum { GRACE_MS = 2000, CHECK_US = 10000, EXIT_NOT_RUN = 127 };
 
-static _Noreturn void exec_server(char *const *command, int in_fd, int out_fd, pid_t supervisor)
+[[noreturn]] static void exec_server(char *const *command, int in_fd, int out_fd, pid_t supervisor)
 {
 	sigset_t none;
 
@@ -86,8 +86,8 @@ static void keep_control_and_stderr(void)
 	exec_close_from(STDERR_FILENO + 1);
 }
 
-_Noreturn void mcp_supervise(char *const *command, int in_fd, int out_fd, int control_fd,
-			     struct mcp_companion *companion)
+[[noreturn]] void mcp_supervise(char *const *command, int in_fd, int out_fd, int control_fd,
+				struct mcp_companion *companion)
 {
 	struct pollfd control = {.fd = STDIN_FILENO, .events = POLLIN};
 	sigset_t blocked;
@@ -124,7 +124,7 @@ _Noreturn void mcp_supervise(char *const *command, int in_fd, int out_fd, int co
 	_exit(0);
 }
 
-_Noreturn void mcp_supervisor_main(char *const *command)
+[[noreturn]] void mcp_supervisor_main(char *const *command)
 {
 	prctl(PR_SET_NAME, MCP_SUPERVISOR_NAME);
 	signal(SIGPIPE, SIG_DFL);

@@ -7,6 +7,6 @@
 enum { MCP_SUPERVISOR_FD = 3 };
 
 /* Runs `command` on the standard streams until it exits or MCP_SUPERVISOR_FD is closed. */
-_Noreturn void mcp_supervisor_main(char *const *command);
+[[noreturn]] void mcp_supervisor_main(char *const *command);
 
 #endif

@@ -33,8 +33,8 @@ bool mcp_print_notice(int control_fd);
  * supervisor.c, in a forked process: runs `command` on the two pipes until it exits or the gateway
  * closes `control_fd`. With a companion, other descriptors stay open.
  */
-_Noreturn void mcp_supervise(char *const *command, int in_fd, int out_fd, int control_fd,
-			     struct mcp_companion *companion);
+[[noreturn]] void mcp_supervise(char *const *command, int in_fd, int out_fd, int control_fd,
+				struct mcp_companion *companion);
 
 /*
  * bridge_hook.c: gives an mcp-remote that this process starts its hook, the host's proxy and the

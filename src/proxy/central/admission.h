@@ -15,7 +15,7 @@ struct central_agent {
 	char account[JWT_NAME_MAX + 1], name[JWT_NAME_MAX + 1];
 	int64_t expires_ms; /* of a JWT; 0 for an API key */
 };
-_Static_assert((int)KEY_NAME_MAX <= JWT_NAME_MAX, "no account's name is cut short");
+static_assert((int)KEY_NAME_MAX <= JWT_NAME_MAX, "no account's name is cut short");
 
 struct central_refusal {
 	int status;

@@ -27,7 +27,7 @@ enum {
 	LINGER_MS = 2000,
 	TUNNELS_DIVISOR = 16, /* of the open file limit; with libcurl's, a tunnel has four files */
 };
-_Static_assert((size_t)PROXY_HEAD_MAX <= LOOP_READ_BUFFER, "a head fits the loop's buffer");
+static_assert((size_t)PROXY_HEAD_MAX <= LOOP_READ_BUFFER, "a head fits the loop's buffer");
 
 struct arrival {
 	struct list link;

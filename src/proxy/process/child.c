@@ -171,7 +171,7 @@ static bool await_event(const struct child *child, int wait_ms, siginfo_t *out_s
 	return watched[0].revents != 0;
 }
 
-_Noreturn void child_follow(struct child *child)
+[[noreturn]] void child_follow(struct child *child)
 {
 	for (;;) {
 		siginfo_t info;
@@ -279,7 +279,7 @@ void child_linger(struct child *child, int status)
 		await_event(child, DESCENDANTS_CHECK_MS, &info);
 }
 
-_Noreturn void child_exit_like(int status)
+[[noreturn]] void child_exit_like(int status)
 {
 	const struct rlimit no_core = {0, 0};
 

@@ -8,7 +8,6 @@
 #define PROXY_CHILD_H
 
 #include <signal.h>
-#include <stdbool.h>
 #include <sys/types.h>
 
 /* Announces an event on one of the run's files. It is ignored by default. */
@@ -28,7 +27,7 @@ struct child {
 bool child_fork_supervisor(struct child *child);
 
 /* In the launcher. Passes on signals and job control, and ends as the command does. */
-_Noreturn void child_follow(struct child *child);
+[[noreturn]] void child_follow(struct child *child);
 
 /* The rest is for the supervisor's main thread. */
 
@@ -54,6 +53,6 @@ bool child_has_descendants(void);
 void child_linger(struct child *child, int status);
 
 /* Ends this process as the command ended, without waiting for other threads. */
-_Noreturn void child_exit_like(int status);
+[[noreturn]] void child_exit_like(int status);
 
 #endif

@@ -90,8 +90,8 @@ static void select_variables(struct str environment, char *out[VARIABLES_MAX])
 }
 
 /* `url` may be NULL. */
-static _Noreturn void exec_git_config(const char *directory, const char *url,
-				      char *const *variables, int out_fd)
+[[noreturn]] static void exec_git_config(const char *directory, const char *url,
+					 char *const *variables, int out_fd)
 {
 	const char *command[] = {"git",
 				 "-C",

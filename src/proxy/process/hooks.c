@@ -53,7 +53,7 @@ static const char *const hook_files[] = {
 };
 
 enum { HOOK_FILES = sizeof(hook_files) / sizeof(hook_files[0]) };
-_Static_assert(sizeof(texts) == sizeof(hook_files), "meson.build lists the same files");
+static_assert(sizeof(texts) == sizeof(hook_files), "meson.build lists the same files");
 
 static bool make_own_directory(const char *path)
 {

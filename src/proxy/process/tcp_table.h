@@ -3,7 +3,6 @@
 #define PROXY_TCP_TABLE_H
 
 #include <netinet/in.h>
-#include <stdbool.h>
 
 struct tcp_socket {
 	uint32_t inode;

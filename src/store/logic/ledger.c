@@ -145,6 +145,6 @@ int ledger_carry_out(struct ledger *ledger, struct store_command *command)
 	case STORE_PURGE:
 		return ledger_purge(ledger, command);
 	default:
-		unreachable("what changes nothing has been answered by ledger_look");
+		impossible("what changes nothing has been answered by ledger_look");
 	}
 }

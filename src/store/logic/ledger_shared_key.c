@@ -14,8 +14,8 @@
 
 #include <stdio.h>
 
-_Static_assert(sizeof(((struct store_key_sharing *)0)->derived) == DOWNSTREAM_KEY_TEXT + 1,
-	       "it holds a derived key");
+static_assert(sizeof(((struct store_key_sharing *)0)->derived) == DOWNSTREAM_KEY_TEXT + 1,
+	      "it holds a derived key");
 
 static bool share_derived(struct store_key_sharing *sharing, const struct store_operation *other);
 

@@ -4,6 +4,8 @@
 #include "core/outcome.h"
 #include "core/rules/downstream_key.h"
 
+#include <stdckdint.h>
+
 static bool claim_has_tenant(const struct store_command *claim,
 			     const struct store_operation *record)
 {
@@ -174,7 +176,7 @@ int budget_judge_spending(const struct budget_facts *budget, const struct money 
 
 	if (memcmp(budget->currency, spends->currency, sizeof(budget->currency)) != 0)
 		return STORE_OTHER_CURRENCY;
-	if (__builtin_sub_overflow(budget->total, budget->used, &left))
+	if (ckd_sub(&left, budget->total, budget->used))
 		return STORE_OVER_BUDGET;
 	return spends->minor_units >= 0 && spends->minor_units <= left ? 0 : STORE_OVER_BUDGET;
 }

@@ -14,7 +14,7 @@
 enum { CREDENTIALS_MAX = 10 * STORE_DOCUMENTS_MAX };
 
 #define OF_CREDENTIALS " WHERE kind IN (1, 2)"
-_Static_assert(DOCUMENT_KEY == 1 && DOCUMENT_SECRET == 2, "the queries have these numbers");
+static_assert(DOCUMENT_KEY == 1 && DOCUMENT_SECRET == 2, "the queries have these numbers");
 
 static int add(struct stored_credentials *credentials, struct store_document document,
 	       bool is_sealed)

@@ -6,7 +6,6 @@
  */
 #include "store/postgres/hosts.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 enum { OPTIONS_MAX = 128 };

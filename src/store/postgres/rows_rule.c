@@ -194,7 +194,7 @@ static int remove_rows(struct ledger *ledger, enum row_table table, int64_t key)
 		return pg_write(ledger, "DELETE FROM counterfoil.approval WHERE op = $1",
 				PG_VALUES(PG(key)));
 	}
-	unreachable("every table is handled");
+	impossible("every table is handled");
 }
 
 void pg_rule_rows(struct row_ops *rows)

@@ -21,10 +21,10 @@ static const struct pg_migration declarations[] = {
 	{.oldest_release = "0.11.0"}, /* 007 */
 };
 
-_Static_assert(sizeof(files) / sizeof(files[0]) == 1 + PG_SCHEMA_VERSION,
-	       "a file of schema/ for each version");
-_Static_assert(sizeof(declarations) / sizeof(declarations[0]) == PG_SCHEMA_VERSION,
-	       "each migration declares the oldest release that can use its result");
+static_assert(sizeof(files) / sizeof(files[0]) == 1 + PG_SCHEMA_VERSION,
+	      "a file of schema/ for each version");
+static_assert(sizeof(declarations) / sizeof(declarations[0]) == PG_SCHEMA_VERSION,
+	      "each migration declares the oldest release that can use its result");
 
 void pg_schema_init(struct pg_schema *schema, struct pg_migration *migrations)
 {

@@ -157,8 +157,8 @@ static const struct pg_column tombstone_columns[] = {
 };
 #undef ROW
 
-_Static_assert(sizeof(operation_columns) / sizeof(operation_columns[0]) - 1 <= PG_COLUMNS_MAX,
-	       "raise PG_COLUMNS_MAX, and PARAMETERS_MAX in connection.c");
+static_assert(sizeof(operation_columns) / sizeof(operation_columns[0]) - 1 <= PG_COLUMNS_MAX,
+	      "raise PG_COLUMNS_MAX, and PARAMETERS_MAX in connection.c");
 
 const struct pg_layout pg_layouts[CACHED_TABLES] = {
 	[TABLE_NAME] = {"name", name_columns, sizeof(struct pg_name)},

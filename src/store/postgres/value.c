@@ -66,7 +66,7 @@ struct str pg_encode(struct pg_value value, uint64_t *scratch)
 	case PG_ARRAY:
 		return encode_array(value.at);
 	default:
-		unreachable("a parameter has a type");
+		impossible("a parameter has a type");
 	}
 }
 
@@ -122,7 +122,7 @@ static int decode(struct str bytes, struct arena *mem, struct pg_value out)
 		*(struct str *)out.at = bytes;
 		return bytes.at ? 0 : FAIL_MEMORY;
 	default:
-		unreachable("a column has a scalar type");
+		impossible("a column has a scalar type");
 	}
 }
 

@@ -17,8 +17,6 @@
 #include "audit/publish/publisher.h"
 #include "base/log.h"
 
-#include <stdbool.h>
-
 /* An epoch ends: entries from `first` on, and checkpoints of more entries, are the next key's. */
 struct sealer_turn {
 	uint64_t first;

@@ -19,8 +19,8 @@ enum {
 	CROWDED_RUNS = RUNS_MAX - 16,	 /* with this many, the oldest is merged in any case */
 };
 
-_Static_assert(TOKENS_UNDO_MAX >= STORE_BATCH_MAX * (ENTRIES_PER_KEY + CAPS_MAX),
-	       "every claim of a batch may open a counter for each cap");
+static_assert(TOKENS_UNDO_MAX >= STORE_BATCH_MAX * (ENTRIES_PER_KEY + CAPS_MAX),
+	      "every claim of a batch may open a counter for each cap");
 
 /* Now, or just after the last one where the clock has not moved on. */
 static int64_t ledger_next_op(struct sqlite_ledger *ledger, int64_t now_ms, bool has_rule)

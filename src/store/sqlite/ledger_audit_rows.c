@@ -14,7 +14,7 @@
 
 #include "base/err.h"
 
-_Static_assert((int)VAULT_NONCE_SIZE == (int)ENTRY_NONCE_SIZE, "one kind of nonce");
+static_assert((int)VAULT_NONCE_SIZE == (int)ENTRY_NONCE_SIZE, "one kind of nonce");
 
 enum {
 	ROW_MAX = 1 << 20,   /* bytes after which a transaction begins another row */
@@ -22,9 +22,8 @@ enum {
 	LEAVES_MAX = (ROW_MAX + ENTRY_SIZE_MAX) / ENTRY_HEAD_SIZE * HASH_SIZE,
 	DROP = 1024, /* entries dropped at once: each time, the tree of rows is put right */
 };
-_Static_assert((int)FRESH_MAX <= (int)TILE_BUNDLE_MAX, "what is kept fits a slice's buffer");
-_Static_assert(ROW_MAX + ENTRY_SIZE_MAX <= (int)TILE_BUNDLE_MAX,
-	       "and so does what is read at once");
+static_assert((int)FRESH_MAX <= (int)TILE_BUNDLE_MAX, "what is kept fits a slice's buffer");
+static_assert(ROW_MAX + ENTRY_SIZE_MAX <= (int)TILE_BUNDLE_MAX, "and so does what is read at once");
 
 int ledger_audit_reserve(struct ledger_audit *audit)
 {

@@ -165,7 +165,7 @@ sqlite3_stmt *sql_bind(struct ledger *ledger, enum ledger_statement which, const
 			sqlite3_bind_int64(statement, i, id_random(cell->at));
 			break;
 		case CELL_END:
-			unreachable("every parameter has a value");
+			impossible("every parameter has a value");
 		}
 	}
 	return statement;

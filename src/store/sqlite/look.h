@@ -8,8 +8,6 @@
 
 #include "store/record.h"
 
-#include <stdbool.h>
-
 struct store_look;
 
 /* Is there a store in that data directory, and no gate that has it now? */

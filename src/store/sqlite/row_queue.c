@@ -79,7 +79,7 @@ static void *copy_value(struct row_queue *queue, const struct cell *cell)
 	case CELL_STORED:
 		return copy_text(queue, *(struct stored_text *)cell->at);
 	default:
-		unreachable("no queued row has such a column");
+		impossible("no queued row has such a column");
 	}
 }
 

@@ -20,7 +20,6 @@
 #include "base/str.h"
 #include "store/logic/rows.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

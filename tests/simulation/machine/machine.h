@@ -50,7 +50,7 @@ uint64_t trace_digest(void);
 void *scratch(size_t size);
 /* In scratch memory, with a NUL. */
 struct str text_of(const char *format, ...) __attribute__((format(printf, 1, 2)));
-_Noreturn void die(const char *format, ...) __attribute__((format(printf, 1, 2)));
+[[noreturn]] void die(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 /* sockets.c */
 

@@ -9,7 +9,7 @@
 
 enum { SCRATCH_SIZE = 32 * 1024 * 1024, ALIGNMENT = 16, TEXT_MAX = 32 * 1024 };
 
-static _Alignas(ALIGNMENT) char memory[SCRATCH_SIZE];
+static alignas(ALIGNMENT) char memory[SCRATCH_SIZE];
 static size_t used;
 static enum verbosity level;
 static uint64_t digest;

@@ -7,7 +7,6 @@
 #define UNIT_BASE_DEATH_H
 
 #include <signal.h>
-#include <stdbool.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>

@@ -33,7 +33,7 @@ static void pieces_are_aligned_and_do_not_overlap(void **state)
 	for (size_t i = 0; i < 200; i++) {
 		pieces[i] = arena_alloc(&arena, i + 1);
 		assert_non_null(pieces[i]);
-		assert_int_equal((uintptr_t)pieces[i] % _Alignof(max_align_t), 0);
+		assert_int_equal((uintptr_t)pieces[i] % alignof(max_align_t), 0);
 		memset(pieces[i], (int)i, i + 1);
 	}
 	for (size_t i = 0; i < 200; i++) {

@@ -80,7 +80,7 @@ static void require_the_impossible(void)
 
 static void come_where_nobody_comes(void)
 {
-	unreachable("nobody comes here");
+	impossible("nobody comes here");
 }
 
 static void what_must_be_true_stops_the_process(void **state)

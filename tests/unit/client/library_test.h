@@ -7,7 +7,6 @@
 #include "counterfoil.h"
 
 #include <pthread.h>
-#include <stdbool.h>
 
 enum { TEXT_MAX = 512, MESSAGE_MAX = 8192, WAIT_MS = 30000 };
 

@@ -110,7 +110,7 @@ enum retry_verdict retry_decide(const struct retry_facts *facts)
 		    row->requests & 1u << facts->request && !(row->conditions & ~facts->conditions))
 			return row->verdict;
 	}
-	unreachable("each state of a write has a row without conditions");
+	impossible("each state of a write has a row without conditions");
 }
 
 bool retry_waits(enum retry_verdict verdict)

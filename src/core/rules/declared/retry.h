@@ -2,8 +2,6 @@
 #ifndef CORE_RETRY_H
 #define CORE_RETRY_H
 
-#include <stdbool.h>
-
 enum retry_key { RETRY_BY_IDEMPOTENCY_KEY, RETRY_BY_BUSINESS_KEY };
 
 enum write_state {

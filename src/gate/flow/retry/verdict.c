@@ -298,5 +298,5 @@ static enum step next_step(struct request *request, const struct retry *retry)
 	case RETRY_OTHER_TASK:
 		return refuse_other_task(request);
 	}
-	unreachable("each verdict has its step");
+	impossible("each verdict has its step");
 }

@@ -14,7 +14,7 @@ struct declaration_entry {
 	char base_path[80], operation[48], by[48];
 };
 
-_Static_assert(sizeof(struct declaration_entry) == 216, "earlier releases stored this layout");
+static_assert(sizeof(struct declaration_entry) == 216, "earlier releases stored this layout");
 
 /* A declaration that a version 1 run or wrapper recorded. */
 struct recorded_key {

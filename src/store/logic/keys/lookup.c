@@ -149,7 +149,7 @@ static int find_operation(struct ledger *ledger, const struct store_command *cla
 		*out_op = id_op(&claim->claim.declared->target);
 		return 0;
 	}
-	unreachable("a lookup is of one of its kinds");
+	impossible("a lookup is of one of its kinds");
 }
 
 static int read_details(struct ledger *ledger, struct store_command *claim,

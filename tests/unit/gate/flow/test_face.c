@@ -194,7 +194,7 @@ static struct status_query *query_by(const char *account, struct operation_id id
 
 static void timed_out(struct loop_timer *timer)
 {
-	unreachable("the flow did not finish");
+	impossible("the flow did not finish");
 }
 
 static int set_up(void **state)
