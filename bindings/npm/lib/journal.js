@@ -19,7 +19,7 @@ import {marksMatch, redactedUrl} from './credentials.js';
 import {Refused, deriveToken, drawToken} from './identity.js';
 import {isAlive, ownerOfSelf} from './owner.js';
 import {difference} from './payload.js';
-import {openSqlite} from './sqlite.js';
+import {Sqlite} from './sqlite.js';
 
 const APPLICATION_ID = 0x43464a31;
 const VERSION = 1;
@@ -61,9 +61,8 @@ const SCHEMA = [
 	`PRAGMA user_version = ${VERSION}`,
 ].map((sql) => [sql]);
 
-/* A body as hex: the sqlite3 command cannot write bytes into JSON. */
 const SELECT = `SELECT id, task, step, method, url, token, state, owner, payload, members, credential,
-	is_gate, outcome, operation, status, headers, iif(body IS NULL, NULL, hex(body)) AS body, body_file,
+	is_gate, outcome, operation, status, headers, CAST(body AS BLOB) AS body, body_file,
 	advice, after_s, reason, attempts FROM entry`;
 
 /*
@@ -87,7 +86,7 @@ export class Store {
 	constructor(path) {
 		this.path = path ?? defaultPath();
 		makePrivate(this.path);
-		this.sqlite = this.trying(() => openSqlite(this.path));
+		this.sqlite = this.trying(() => new Sqlite(this.path));
 		this.checkFormat();
 		const {dev, ino} = statSync(this.path, {bigint: true});
 		this.file = `${dev}:${ino}`;
@@ -296,7 +295,7 @@ function madeEvent(now) {
 }
 
 function asEntry(row) {
-	return {...row, body: row.body === null ? null : Buffer.from(row.body, 'hex')};
+	return {...row, body: row.body === null ? null : Buffer.from(row.body)};
 }
 
 function cut(note) {

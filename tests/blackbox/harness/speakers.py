@@ -6,7 +6,6 @@ options of send(). The result object is a dict in every case; {'refused': why} w
 import json
 import os
 import pathlib
-import shutil
 import subprocess
 import sys
 
@@ -20,8 +19,8 @@ os.environ.pop('NODE_EXTRA_CA_CERTS', None)
 
 
 class Speaker:
-    def __init__(self, name, command, env=None):
-        self.name, self.command, self.env = name, command, env or {}
+    def __init__(self, name, command):
+        self.name, self.command = name, command
 
     def __repr__(self):
         return self.name
@@ -30,7 +29,7 @@ class Speaker:
         """A child at work; finish() has its answer."""
         child = subprocess.Popen([*self.command, *self.words(verb, wish)], stdin=subprocess.PIPE,
                                  stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-                                 env={**os.environ, **self.env, **(env or {})})
+                                 env={**os.environ, **(env or {})})
         child.stdin.write(self.input(wish))
         child.stdin.close()
         child.stdin = None
@@ -82,21 +81,9 @@ class Program(Speaker):
         return out.decode().strip() if status == 0 else {'refused': err}
 
 
-def newer_node():
-    """A Node that has node:sqlite: $COUNTERFOIL_NODE (`make check-bindings` sets it), or the one at hand."""
-    for node in (os.environ.get('COUNTERFOIL_NODE'), shutil.which('node')):
-        probe = node and subprocess.run([node, '-e', "require('node:sqlite')"], capture_output=True, timeout=30)
-        if probe and probe.returncode == 0:
-            return node
-    return None
-
-
 PROGRAM = Program('program', [str(BINARY)])
 PYTHON = Speaker('python', [sys.executable, str(HERE / 'speak.py')])
-NODE = Speaker('node', ['node', str(HERE / 'speak.mjs')], {'COUNTERFOIL_SQLITE3': 'sqlite3'})
-NEWER_NODE = newer_node()
+NODE = Speaker('node', ['node', str(HERE / 'speak.mjs')])
 BINDINGS = [PYTHON, NODE]
-if NEWER_NODE:
-    BINDINGS.append(Speaker('node-sqlite', [NEWER_NODE, str(HERE / 'speak.mjs')]))
 ALL = [PROGRAM, *BINDINGS]
 PAIRS = [(a, b) for a in ALL for b in ALL if a is not b]
