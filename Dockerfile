@@ -1,4 +1,6 @@
 FROM debian:12-slim AS build
+# Debian has no GCC 16.
+ENV CC=clang-22
 WORKDIR /src
 COPY tools/setup tools/setup
 RUN tools/setup build deb

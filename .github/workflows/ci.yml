@@ -15,14 +15,19 @@ jobs:
       image: debian:12
       # The tests create namespaces and mount file systems in them.
       options: --init --shm-size=1g --privileged
+    env:
+      CC: clang-22 # Debian has no GCC 16
     timeout-minutes: 60
     steps:
       - name: Install what the actions need
-        run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git make
+        run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git libatomic1 make
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
           fetch-depth: 0 # the analyzer selects recently changed files, and upgrade tests build a release
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

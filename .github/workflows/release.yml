@@ -15,19 +15,24 @@ jobs:
       image: debian:12
       # The tests create namespaces and mount file systems in them.
       options: --init --shm-size=1g --privileged
+    env:
+      CC: clang-22 # Debian has no GCC 16
     timeout-minutes: 120
     steps:
       - name: Install what the actions need
         run: |
           apt-get update
           apt-get upgrade -y
-          apt-get install -y --no-install-recommends ca-certificates git make
+          apt-get install -y --no-install-recommends ca-certificates git libatomic1 make
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0
           persist-credentials: false
       - name: Check that the tag names the version
         run: packaging/release/check-tag "$GITHUB_REF_NAME"
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

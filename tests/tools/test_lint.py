@@ -62,7 +62,7 @@ class Lint(unittest.TestCase):
     def clang_tidy(self, *arguments):
         """For each file that clang-tidy is given: whether at full depth, and its header filter."""
         self.write('build/compile_commands.json', '[{"file": "../src/old.c"}]')
-        self.write('bin/clang-tidy', '#!/bin/sh\necho "$*"\nexit 1\n').chmod(0o755)
+        self.write('bin/clang-tidy-22', '#!/bin/sh\necho "$*"\nexit 1\n').chmod(0o755)
         if not (self.root / 'bin/git').exists():
             (self.root / 'bin/git').symlink_to(shutil.which('git'))
         lines = [line.split() for line in self.lint(*arguments).stdout.splitlines() if line.startswith('--quiet')]

@@ -32,6 +32,7 @@ class Setup(unittest.TestCase):
         self.stand_in('dpkg-query', ALL_BUT)
         self.stand_in('apt-get', WRITE_DOWN)
         self.stand_in('id', '#!/bin/sh\necho ${USER_ID:-0}\n')
+        self.stand_in('node', '#!/bin/sh\necho ${NODE:-v26.0.0}\n')
         for tool in ('bash', 'sh', 'awk', 'sed', 'sort', 'cat', 'env', 'rm', 'tee', 'chmod',
                      'basename'):
             (self.folder / tool).symlink_to(f'/usr/bin/{tool}')
@@ -54,6 +55,12 @@ class Setup(unittest.TestCase):
         done = self.setup('build', 'run', 'test', 'check', 'bench')
         self.assertEqual((done.stdout, done.stderr, done.returncode), ('', '', 0))
         self.assertEqual(self.called(), [])
+
+    def test_an_old_node_stops_only_the_groups_that_use_it(self):
+        done = self.setup('build', 'test', NODE='v18.19.0', ABSENT='nginx-light')
+        self.assertIn('needs Node.js 26 or newer, but found v18.19.0', done.stderr)
+        self.assertEqual((done.returncode, self.called()), (1, []))
+        self.assertEqual(self.setup('build', 'run', NODE='v18.19.0').returncode, 0)
 
     def test_only_the_missing_are_installed_after_an_update(self):
         done = self.setup('build', 'test', 'bench', ABSENT='libuv1-dev nginx-light mold')
