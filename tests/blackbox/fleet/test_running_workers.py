@@ -1,6 +1,5 @@
 """Workers under `run --gateway` follow the gateway's new upstreams and CAs."""
 import pathlib
-import subprocess
 import sys
 
 import pytest
@@ -26,8 +25,7 @@ CURL = 'while read -r url; do curl -s -o /dev/null -w "%{http_code}\\n" -X POST 
 
 
 def commands():
-    is_old = '--experimental-permission' in subprocess.check_output(['node', '--help'], text=True)
-    confined = ('node', '--experimental-permission' if is_old else '--permission', '-e', NODE)
+    confined = ('node', '--permission', '--allow-net', '-e', NODE)
     spawn = 'child_process.spawnSync("node", process.argv.slice(2), {stdio: "inherit"})'
     return {'node': ('node', '-e', NODE), 'confined': confined, 'child': ('node', '-e', spawn, *confined),
             'python': (sys.executable, '-c', PYTHON), 'curl': ('sh', '-c', CURL)}
