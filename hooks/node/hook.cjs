@@ -47,6 +47,7 @@ let connectDirectly; // Node.js's own Socket.prototype.connect
 let systemLookup; // and its dns.lookup
 let hasOwnDefaultRoots = false;
 let undiciTarget; // the host and port that undici last set out to connect to
+let undiciHost; // that host alone
 let isUndiciConnecting = false;
 let undiciChannel; // old releases drop a channel that nothing refers to
 let seesListener = false; // the program may have copied a listener's URL
@@ -292,6 +293,13 @@ function connectOptions(args) {
   return typeof second === 'string' ? { port: first, host: second } : { port: first };
 }
 
+// To reach an address, such as a proxy's, undici gives the Host header's name and a lookup that returns the address.
+function withUndicisAddress(options) {
+  const isRenamed = isUndiciConnecting && options && options.lookup && require('net').isIP(undiciHost)
+    && authority(undiciHost, Number(options.port)) === undiciTarget;
+  return isRenamed ? { ...options, host: undiciHost, lookup: undefined } : options;
+}
+
 function callbackOf(args) {
   const last = args[args.length - 1];
   return typeof last === 'function' ? [last] : [];
@@ -312,7 +320,7 @@ function patchNet(net) {
   connectDirectly = net.Socket.prototype.connect;
   net.Socket.prototype.connect = function (...given) {
     const args = Array.isArray(given[0]) ? given[0] : given; // net.connect() passes an array
-    const options = connectOptions(args);
+    const options = withUndicisAddress(connectOptions(args));
     const listener = options && listenerAt(options.host, options.port);
     const found = options && (ROUTE in options ? options[ROUTE] : quietly(() => findRoute(options)));
     const route = found && !found.bypass && found;
@@ -339,10 +347,11 @@ function patchNet(net) {
   };
 
   undiciChannel = require('diagnostics_channel').channel('undici:client:beforeConnect');
-  undiciChannel.subscribe((message) => quietly(() => {
+  undiciChannel.subscribe(({ connectParams: { hostname, port, protocol } }) => quietly(() => {
     isUndiciConnecting = true;
     process.nextTick(() => { isUndiciConnecting = false; });
-    undiciTarget = authority(canonicalName(message.connectParams.hostname), Number(message.connectParams.port));
+    undiciHost = canonicalName(hostname);
+    undiciTarget = authority(undiciHost, Number(port) || (protocol === 'http:' ? 80 : 443));
   }));
 }
 

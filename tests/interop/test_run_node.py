@@ -2,7 +2,6 @@
 import contextlib
 import json
 import pathlib
-import shutil
 import subprocess
 
 import pytest
@@ -12,7 +11,7 @@ from harness.certs import Certificates
 from harness.ports import reserve
 from harness.run import Shell, UserProxy
 from harness.upstream import Hold, Upstream, answer, behaviour, held
-from servers import installed
+from servers import ROOT, installed
 
 HERE = pathlib.Path(__file__).parent
 CLIENTS = ('fetch', 'https', 'undici', 'got', 'axios-1.7', 'axios', 'stripe', 'adyen', 'slack', 'octokit')
@@ -79,15 +78,11 @@ def shell(tmp_path, authorities):
     shell.stop()
 
 
-def node(version):
-    program = installed('node') if version == 22 else shutil.which('node')
-    found = subprocess.check_output([program, '--version'], text=True)
-    if not found.startswith(f'v{version}.'):
-        pytest.skip(f'this needs Node.js {version} on PATH, not {found}')
-    return program
+def node(version=26):
+    return installed('node') if version == 26 else ROOT / f'build-interop/node-{version}/bin/node'
 
 
-@pytest.mark.parametrize('version, loader', [(version, loader) for version in (20, 22) for loader in LOADERS])
+@pytest.mark.parametrize('version, loader', [(version, loader) for version in (22, 26) for loader in LOADERS])
 def test_retry_makes_one_effect_and_other_hosts_are_untouched(shell, authorities, version, loader):
     command = [node(version), *LOADERS[loader]]
     with contextlib.ExitStack() as stack:
@@ -111,7 +106,7 @@ def test_retry_makes_one_effect_and_other_hosts_are_untouched(shell, authorities
 
 
 def test_node_s_own_proxy_support_still_works(shell, authorities, upstream):
-    """The user has set NODE_USE_ENV_PROXY but no proxy, so Node.js 22 has no warning to give."""
+    """The user has set NODE_USE_ENV_PROXY but no proxy, so Node.js has no warning to give."""
     script = """
         const axios = require(process.argv[2]);
         (async () => {
@@ -123,7 +118,7 @@ def test_node_s_own_proxy_support_still_works(shell, authorities, upstream):
         })();
     """
     axios = HERE / 'node_modules/axios-1.7/dist/node/axios.cjs'
-    ran = shell.under(recording(shell, '127.0.0.1'), [node(22), '-e', script, upstream.port, axios],
+    ran = shell.under(recording(shell, '127.0.0.1'), [node(), '-e', script, upstream.port, axios],
                       {'NODE_USE_ENV_PROXY': 1})
     assert ran.returncode == 0 and ran.stderr.startswith('counterfoil: run_') and ran.stderr.endswith(': 2 writes\n')
     assert [seen.get('Connection') for seen in upstream.seen('/localhost')] == ['keep-alive'] * 2
@@ -147,13 +142,32 @@ def test_clients_of_the_users_proxy_are_protected(shell, authorities, request):
         request.addfinalizer(each.stop)
     hosts = ('127.0.0.1', 'localhost')
     urls = [f'{scheme}://{host}:{server.port}/{host}/' for scheme, server in servers.items() for host in hosts]
-    ran = shell.under(passing(shell, 'localhost'), [node(22), '-e', script, *urls], {
+    ran = shell.under(passing(shell, 'localhost'), [node(), '-e', script, *urls], {
         'HTTPS_PROXY': proxy.url, 'HTTP_PROXY': proxy.url, 'NODE_USE_ENV_PROXY': 1, 'NODE_PATH': HERE / 'node_modules'},
         seconds=SECONDS)
     assert (ran.returncode, ran.stdout) == (0, proxy.url + '\n'), ran.stderr
     for server in servers.values():
         assert {seen.path: bool(seen.get('Via')) for seen in server.seen()} == {
             f'/{host}/{client}': host == 'localhost' for host in hosts for client in ('undici', 'fetch', 'axios')}
+
+
+@pytest.mark.parametrize('proxy_is', ['the environment', 'in the code'])
+def test_undici_connects_to_a_proxy_under_the_name_of_the_upstream(shell, request, proxy_is):
+    """It gives Node.js the Host header's name, with a lookup that returns the proxy's address."""
+    script = """
+        const undici = require('undici'), [url, proxy] = process.argv.slice(1);
+        const dispatcher = proxy ? new undici.ProxyAgent(proxy) : undefined;
+        (proxy ? undici.fetch : fetch)(url, {method: 'POST', body: 'a', dispatcher}).then((r) => console.log(r.status));
+    """
+    proxy, upstream, is_users = UserProxy(), Upstream(), proxy_is == 'the environment'
+    for each in proxy, upstream:
+        request.addfinalizer(each.stop)
+    ran = shell.under(passing(shell, f'shop.test:{upstream.port}' if is_users else 'shop.test'),
+                      [node(), '-e', script, f'http://shop.test:{upstream.port}/x', *([] if is_users else [proxy.url])],
+                      {'HTTP_PROXY': proxy.url if is_users else '', 'NODE_USE_ENV_PROXY': 1,
+                       'NODE_PATH': HERE / 'node_modules'})
+    assert ran.stdout == '201\n' and [bool(seen.get('Via')) for seen in upstream.seen('/x')] == [is_users], ran.stderr
+    assert ('not protected' in ran.stderr) != is_users
 
 
 def test_undici_keeps_its_own_settings(shell, authorities, request):
@@ -170,7 +184,7 @@ def test_undici_keeps_its_own_settings(shell, authorities, request):
     request.addfinalizer(private.stop)
     request.addfinalizer(unlisted.stop)
     arguments = [private.url, f'https://elsewhere.test:{unlisted.port}', authorities[1].ca.read_text()]
-    ran = shell.under(passing(shell, 'localhost', 'elsewhere.test'), [node(22), '-e', script, *arguments],
+    ran = shell.under(passing(shell, 'localhost', 'elsewhere.test'), [node(), '-e', script, *arguments],
                       {'NODE_PATH': HERE / 'node_modules'}, seconds=SECONDS)
     assert ran.returncode == 0 and 'cannot verify' in ran.stderr, ran.stderr
     assert [bool(seen.get('Via')) for seen in private.seen() + unlisted.seen()] == [False, False, True]
@@ -180,7 +194,7 @@ def test_coverage_gate_passes(shell):
     """A fully covered project stays at 100%."""
     (shell.home / 'sum.js').write_text('exports.sum = (a, b) => a + b;\n')
     (shell.home / 'sum.test.js').write_text("require('./sum.js').sum(1, 2);\n")
-    command = node(22), '--test', '--experimental-test-coverage', '--test-coverage-lines=100'
+    command = node(), '--test', '--experimental-test-coverage', '--test-coverage-lines=100'
     ran = shell.under(recording(shell), command)
     assert ran.returncode == 0 and 'sum.js' in ran.stdout, ran.stdout
 
@@ -195,7 +209,7 @@ def test_children_of_a_native_addon_are_protected(shell, upstream):
         void *napi_register_module_v1(void *env, void *exports) { atexit(run_task); return exports; }
     """)
     task = f'''node -e "fetch('{upstream.url}/task', {{method: 'POST'}})"'''
-    shell.under(passing(shell, '127.0.0.1'), [node(22), '-e', 'require("./tasks.node")'], {'TASK': task})
+    shell.under(passing(shell, '127.0.0.1'), [node(), '-e', 'require("./tasks.node")'], {'TASK': task})
     assert upstream.last('/task').get('Via')
 
 
@@ -215,6 +229,6 @@ def test_client_of_a_native_addon_is_protected_behind_the_users_proxy(shell, ups
     """)
     proxy = UserProxy()
     request.addfinalizer(proxy.stop)
-    shell.under(passing(shell, '127.0.0.1'), [node(22), '-e', 'require("./client.node")'],
+    shell.under(passing(shell, '127.0.0.1'), [node(), '-e', 'require("./client.node")'],
                 {'URL': upstream.url + '/addon', 'http_proxy': proxy.url})
     assert upstream.last('/addon').get('Via')
