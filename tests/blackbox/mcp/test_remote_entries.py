@@ -72,10 +72,10 @@ def test_a_remote_server_is_reached_only_if_a_rule_names_it(user):
                     env={**user.env, 'KEY': TOKEN})
     assert "'f*/typed' matches no tool" in ran.stderr and not bridges(user)
     ran = user.run('mcp', 'init', '--protect', 'far/write', status=1, env={**user.env, 'KEY': TOKEN})
-    assert 'runs the package mcp-remote@0.15.1 and needs Node.js' in ran.stdout and not bridges(user)
+    assert 'runs the package mcp-remote@0.18.3 and needs Node.js' in ran.stdout and not bridges(user)
     ran = user.init('--protect', 'far/write', env={**user.env, 'KEY': TOKEN})
     [bridge] = bridges(user)
-    assert bridge['arguments'][:3] == ['-y', 'mcp-remote@0.15.1', URL] and bridge['headers'] == [f'X-Key:k {TOKEN}']
+    assert bridge['arguments'][:3] == ['-y', 'mcp-remote@0.18.3', URL] and bridge['headers'] == [f'X-Key:k {TOKEN}']
     assert TOKEN not in ran.stdout + ran.stderr + user.file.read_text() + str(bridge['arguments'])
 
 

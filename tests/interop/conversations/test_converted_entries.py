@@ -2,6 +2,7 @@
 import json
 import os
 import pathlib
+import shutil
 import subprocess
 import sys
 import urllib.request
@@ -29,9 +30,9 @@ FILTERING_HOST = [sys.executable, '-c', 'import os, subprocess, sys\n'
 
 
 class Shop:
-    def __init__(self, host):
+    def __init__(self, host, package):
         self.host, self.file, self.process = host, host.home / '.mcp.json', None
-        for name, content in {'npx': NPX.format(node=installed('node'), proxy=PACKAGES / 'mcp-remote/dist/proxy.js'),
+        for name, content in {'npx': NPX.format(node=installed('node'), proxy=package / 'dist/proxy.js'),
                               'browser': BROWSER, 'first.cjs': ''}.items():
             (host.home / name).write_text(content)
             (host.home / name).chmod(0o755)
@@ -74,9 +75,12 @@ class Shop:
         return client
 
 
-@pytest.fixture
-def shop(host):
-    yield (shop := Shop(host))
+@pytest.fixture(params=['mcp-remote', 'mcp-remote-0.15'])
+def shop(host, request):
+    """An installed entry keeps the version that it was converted with. The hook knows the package by its folder."""
+    shutil.copytree(PACKAGES / request.param, package := host.home / 'packages/mcp-remote', symlinks=True)
+    (package.parent / 'node_modules').symlink_to(PACKAGES)
+    yield (shop := Shop(host, package))
     stop_process(shop.process)
 
 
