@@ -98,9 +98,11 @@ def gitlab(agent):
     with mock() as api:
         api.default = answer(200, [('Content-Type', 'application/json')], json.dumps(ISSUE).encode())
         agent.install('@zereight/mcp-gitlab/build/index.js', writes=['create_issue', 'create_note'],
-                      GITLAB_API_URL=api.url + '/api/v4', GITLAB_PERSONAL_ACCESS_TOKEN='not-a-real-token-0123456789')
-        # The server reports a missing argument as a JSON-RPC error, which the model must see.
-        assert 'title' in agent.client.receive(agent.client.begin('create_issue', project_id='7'))['error']['message']
+                      GITLAB_API_URL=api.url + '/api/v4', GITLAB_PERSONAL_ACCESS_TOKEN='not-a-real-token-0123456789',
+                      GITLAB_TOOLS='create_note')
+        # The model must see which argument is missing.
+        rejection = agent.client.receive(agent.client.begin('create_issue', project_id='7'))['result']
+        assert rejection['isError'] and 'title' in rejection['content'][0]['text']
         agent.lose_and_retry('create_issue', project_id='7', title='Timed out')
         agent.call('create_note', **note('/rerun'))
         agent.repeat('create_note', **note('/rerun'))

@@ -119,8 +119,8 @@ def test_other_repeats(shell, apis, sdk, setup):
 
 @pytest.mark.parametrize('setup', [*SETUPS, 'without-for'])
 @pytest.mark.parametrize('client', ['vercel', 'python'])
-def test_silent_timeout(shell, apis, client, setup):
-    # Shows that a client that times out without cancelling opens one ticket, whenever its retry arrives.
+def test_timeout_of_a_tool_call(shell, apis, client, setup):
+    # Shows that a client that times out opens one ticket, whenever its retry arrives. The Python one does not cancel.
     settings = patient_settings()
     if setup == 'without-for':
         del settings['actions']['create_issue']['unique']['for']
@@ -132,7 +132,7 @@ def test_silent_timeout(shell, apis, client, setup):
     effects = [agent.effects('create_issue', order) for order in ('O-during', 'O-after')]
     assert effects == ([[1, 2], [3, 4]] if setup == DIRECT else [[1], [2]])
     assert id_of(during) == effects[0][-1]
-    if setup == 'without-for':  # after a cancellation, this would be a replay
+    if (client, setup) == ('python', 'without-for'):  # after a cancellation, this is a replay
         assert id_of(after) is None and 'second write' in after and re.search(r'"iid\W+2\b', after)
     else:
         assert id_of(after) == effects[1][-1]
