@@ -23,6 +23,8 @@ add_project_arguments(cc.get_supported_arguments([
     '-Wshadow', '-Wconversion', '-Wstrict-prototypes', '-Wmissing-prototypes',
     '-Wformat=2', '-Wvla', '-Wundef', '-Wimplicit-fallthrough', '-Wwrite-strings',
     '-Wno-unused-parameter', '-Wno-missing-field-initializers', '-fno-strict-aliasing',
+    # Enumerators serve as constants and as offsets into tables.
+    '-Wno-enum-enum-conversion', '-Wno-enum-float-conversion',
   ]), language: 'c')
 
 # Commands and keys rely on an initializer clearing all of a union, as Clang's always does.

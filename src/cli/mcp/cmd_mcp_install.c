@@ -81,6 +81,7 @@ struct installer {
 /* Otherwise converting would break an entry that works. */
 static bool has_node(void)
 {
+	// NOLINTNEXTLINE(bugprone-command-processor): the command is a constant
 	FILE *node = popen("node --version 2>/dev/null </dev/null", "re");
 	char version[MCP_VERSION_SIZE];
 	bool is_recent = node && fgets(version, sizeof(version), node) &&

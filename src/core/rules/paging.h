@@ -16,8 +16,8 @@ struct paging_context {
 bool paging_field(const struct words *name, const struct json_value *value,
 		  const struct paging_context *context);
 
-/* The same for a header of the response to `target`. */
-bool paging_header(struct str name, struct str value, struct str target, size_t seen,
+/* The same for the header named `text` in the response to `target`. */
+bool paging_header(struct str text, struct str value, struct str target, size_t seen,
 		   struct arena *mem);
 
 /* Whether the field is a known sign, and its value rules out more results. */

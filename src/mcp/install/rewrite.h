@@ -93,7 +93,7 @@ const struct document_node *rewrite_next_option(const struct rewrite_entry *entr
 						const struct document_node *previous);
 
 /* Any part of an HTTP URL but its host may be a secret, so only the usual paths are plain. */
-bool rewrite_url_is_plain(struct str url);
+bool rewrite_url_is_plain(struct str text);
 
 /* Whether the entry's server is mcp-remote, as in such an entry. */
 bool rewrite_runs_bridge(const struct rewrite_entry *entry);
