@@ -68,6 +68,7 @@ static void share(const char *path, size_t size)
 __attribute__((constructor(101))) static void start(void)
 {
 	const char *step = getenv("COVERAGE_STEP");
+	// NOLINTNEXTLINE(clang-analyzer-security.PointerSub): both are in one section
 	size_t size = (size_t)(counters_end - counters_begin);
 	char path[PATH_MAX] = COUNTERS_DIRECTORY "/";
 

@@ -62,6 +62,7 @@ bool remote_read_key_file(struct remote *remote)
 
 	if (fd < 0)
 		return false;
+	// NOLINTNEXTLINE(clang-analyzer-unix.BlockInCriticalSection): O_NONBLOCK under the lock
 	len = read(fd, text, sizeof(text));
 	close(fd);
 	return len > 0 && remote_set_key(remote, str_of(text, (size_t)len));

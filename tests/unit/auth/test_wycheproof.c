@@ -10,6 +10,7 @@
 #include "auth/jwt.h"
 #include "auth/signature.h"
 #include "auth_test.h"
+#include "base/err.h"
 #include "tokens.h"
 #include "json/json.h"
 
@@ -242,7 +243,7 @@ static void check_file(const char *path)
 	struct json_error error;
 	size_t len;
 
-	assert_true(text && file);
+	require(text && file);
 	len = fread(text, 1, FILE_MAX, file);
 	fclose(file);
 	file_name = strrchr(path, '/') + 1;
