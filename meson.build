@@ -32,6 +32,9 @@ if cc.get_id() == 'gcc'
   add_project_arguments('-fzero-init-padding-bits=unions', language: 'c')
 endif
 
+# Debuggers and packages find the symbols by it. Not every GCC adds it by default.
+add_project_link_arguments('-Wl,--build-id', language: 'c')
+
 # char is unsigned on Arm. Parsers must treat bytes above 127 as they do where they are fuzzed.
 if host_machine.cpu_family() != 'x86_64'
   add_project_arguments('-fsigned-char', language: 'c')
