@@ -203,16 +203,20 @@ static bool check_key(void *context, const struct live_key *key, struct arena *m
 static void compare(struct comparison *it)
 {
 	const struct settings *settings = it->load->settings;
+	struct key_outline outline = key_definition_outline(&it->old);
 
 	for (size_t i = 0; i < settings->action_count; i++) {
+		const struct own_definition *own = &it->load->own[i];
 		const struct action_keys *keys = &it->load->keys->actions[i];
 		const struct key_definition *now = &keys->own;
-		struct str base = action_keys_base_at(keys, &it->old);
+		struct str base;
 
-		it->is_current |= now->id == it->old.id;
-		if (!key_definitions_overlap(now, &it->old) ||
+		it->is_current |= own->id == it->old.id;
+		if (!key_outlines_agree(own->outline, outline) ||
+		    !key_definitions_overlap(now, &it->old) ||
 		    (settings->actions[i].is_inherited && !now->id && !it->is_own))
 			continue;
+		base = action_keys_base_at(keys, &it->old);
 		if (!base.at || !str_equal(base, it->old.base_path))
 			it->has_moved |=
 				it->is_own || (now->id && str_equal(now->name, it->old.name));
