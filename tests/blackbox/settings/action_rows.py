@@ -84,7 +84,7 @@ action('fields.*.unit', 'major', field('money', currency='EUR'), pay(x=1.5), giv
 action('fields.*.default', 1, field('integer') | {'unique.by': ['x']}, pay(x=1), pay(), gives='replayed', other=2)
 action('fields.*.server_assigned', True, field('integer'), pay(key='k', x=1), pay(key='k', x=2), gives='replayed')
 action('fields.*.searchable', True, field('string'), pay(x='needle'),
-       lambda site: site.operation in site.shell.run('op', 'explain', 'needle', '--json').stdout)
+       lambda site: site.operation in site.shell.run('op', 'explain', 'needle', '--data', site.shell.data).stdout)
 
 # Business keys, locks and budgets
 

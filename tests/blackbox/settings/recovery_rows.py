@@ -23,7 +23,6 @@ action('downstream_key.for', '2s', ON_RETRY | {'timeout': '1s'}, lose(), wait(2.
 
 
 def resends_in_background(site):
-    site.shell.run('op', 'probe', site.operation)
     return until(writes, 2)(site) if site.is_control else writes(site) > 1
 
 

@@ -29,8 +29,17 @@ def is_recorded(site):
 OTHER_URL = url(host='localhost')
 upstream('url', OTHER_URL, {}, pay(), sent('Host: localhost'), other=url())
 upstream('preserve_host', True, {U + 'url': OTHER_URL}, pay(), sent('\nHost: 127.0.0.1'))
-upstream('hosts', lambda site: [site.host], {U + 'url': OTHER_URL}, pay(), sent('Host: localhost'),
-         other=['127.0.0.2:1'],
+
+
+def pay_other_host(site):
+    """The host of `url` is always intercepted, so the client calls another API."""
+    other = Upstream()
+    site.stack.callback(other.stop)
+    site.host = f'127.0.0.1:{other.port}'
+    return site.start().pay()
+
+
+upstream('hosts', lambda site: [site.host], {}, pay_other_host, writes, gives=1, other=['127.0.0.2:1'],
          not_at=LISTENER)
 
 
