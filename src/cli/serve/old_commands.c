@@ -56,6 +56,7 @@ static int print_command(struct init_command *init, const char *lead)
 }
 
 #define WRITE_FILE "To write a file for --config, run the command once in a test environment:"
+#define KEEP_DATA  "Your stored writes replay only if the new file names their directory as `data`."
 
 int old_option_refuse(const char *name, int count, char *const *words)
 {
@@ -72,7 +73,7 @@ int old_option_refuse(const char *name, int count, char *const *words)
 			add_option(&init, str_cut(word, len),
 				   len < word.len ? words[i] + len + 1 : words[i + 1]);
 	}
-	return print_command(&init, WRITE_FILE);
+	return print_command(&init, KEEP_DATA "\n" WRITE_FILE);
 }
 
 static int print_for(const struct command_call *call, const char *lead)

@@ -157,16 +157,17 @@ void version_check(struct reading *reading)
 			   "undeclared must be set, because the file has %s", privilege);
 }
 
-/* The file's YAML, if it has that top-level setting; or NULL. */
+/* The file's YAML, if it has the setting with that dotted name; or NULL. */
 static struct node *read_with(const char *file, const char *name, struct arena *mem)
 {
+	struct str first = str_of(name, strcspn(name, "."));
 	struct settings_report unused;
 	struct node *root = NULL, *setting = NULL;
 	struct buf text;
 
 	settings_report_init(&unused);
 	buf_init(&text, SETTINGS_FILE_MAX + 1);
-	if (file_read(file, &text, &unused) == 0 && str_contains(buf_str(&text), str_from(name)) &&
+	if (file_read(file, &text, &unused) == 0 && str_contains(buf_str(&text), first) &&
 	    yaml_read(buf_str(&text), file, mem, &unused, &root) == 0)
 		setting = node_at(root, name);
 	buf_fini(&text);

@@ -51,6 +51,15 @@ def test_file_without_version_2_is_refused(user, head, command):
     assert not (user.home / 'counterfoil-data').exists()
 
 
+def test_old_file_with_a_url_is_not_taken_for_a_profile(user):
+    actions = {'pay': {'route': PAY, 'fields': {'invoice': {'type': 'string'}}, 'unique': {'by': ['invoice']}}}
+    user.file.write_text(yaml.safe_dump({'upstreams': {'default': {'url': user.api.url}}, 'actions': actions}))
+    ran = user.run('config', 'check', user.file)
+    assert ran.returncode == 2 and 'lacks `version: 2`' in ran.stderr
+    user.file.write_text(yaml.safe_dump({'actions': actions}))
+    assert 'is valid as a profile' in user.run('config', 'check', user.file).stdout
+
+
 def test_profile_needs_no_version(user):
     user.file.write_text(user.run('config', 'profiles', 'stripe').stdout)
     assert user.run('config', 'check', '--profile', user.file).stdout.endswith('is valid as a profile\n')
@@ -62,7 +71,7 @@ def test_profile_needs_no_version(user):
 @pytest.mark.parametrize('command', ['run', 'drill'])
 def test_removed_option_is_refused(user, command, option):
     error = refusal(user, command, '--host', user.api.host, *option)
-    assert f'{option[0]} was removed; ' in error
+    assert f'{option[0]} was removed; ' in error and '`data`' in error
     assert advised_init(error)[:3] == ['init', '--host', user.api.host]
     user.configure({'unique': {'by': ['invoice']}})
     error, = refusal(user, command, '--config', user.file, *option).splitlines()
