@@ -103,6 +103,19 @@ static bool reload_as_profile(const char *file, bool is_certain, struct settings
 	return true;
 }
 
+static bool is_valid_profile(const char *file)
+{
+	struct settings *settings = NULL;
+	struct settings_report report;
+	bool is_valid;
+
+	settings_report_init(&report);
+	is_valid = reload_as_profile(file, false, &settings, &report) && settings;
+	settings_report_fini(&report);
+	settings_free(settings);
+	return is_valid;
+}
+
 static int run_check(const struct command_call *call)
 {
 	const char *file = call->operands[0];
@@ -124,6 +137,10 @@ static int run_check(const struct command_call *call)
 		else
 			settings_report_print(&report, stderr);
 	}
+	/* With a url, a profile looks like a small file of version 1. */
+	if (report.lacks_version && !is_profile && !call->options[CHECK_JSON] &&
+	    is_valid_profile(file))
+		fputs("If this file is a profile, check it with --profile instead.\n", stderr);
 	if (r == 0 && !call->options[CHECK_JSON])
 		printf("%s is valid%s%s\n", file,
 		       !is_profile ? ""

@@ -45,9 +45,9 @@ def check(tmp_path, text):
     return check_profile(tmp_path, text + '\nversion: 2\n')
 
 
-def check_profile(tmp_path, text):
+def check_profile(tmp_path, text, *options):
     (tmp_path / 'gate.yaml').write_text(text)
-    return json.loads(command('config', 'check', 'gate.yaml', '--json', cwd=tmp_path).stdout)
+    return json.loads(command('config', 'check', 'gate.yaml', '--json', *options, cwd=tmp_path).stdout)
 
 
 def action_of(gate, response):
@@ -69,7 +69,7 @@ def test_a_profile_and_its_printed_copy_load_without_warnings(tmp_path, name):
     result = check(tmp_path, f'upstreams:\n  default: {{url: "http://127.0.0.1:9", profile: {name}}}\n'
                              '  copy: {url: "http://copy.test", profile: copy.yaml, hosts: [copy.test]}\n')
     assert (result['errors'], result.get('warnings')) == ([], None)
-    assert check_profile(tmp_path, printed)['errors'] == []
+    assert check_profile(tmp_path, printed, '--profile')['errors'] == []
 
 
 def test_config_check_accepts_a_profile_without_a_url(tmp_path):

@@ -55,7 +55,7 @@ def test_old_file_with_a_url_is_not_taken_for_a_profile(user):
     actions = {'pay': {'route': PAY, 'fields': {'invoice': {'type': 'string'}}, 'unique': {'by': ['invoice']}}}
     user.file.write_text(yaml.safe_dump({'upstreams': {'default': {'url': user.api.url}}, 'actions': actions}))
     ran = user.run('config', 'check', user.file)
-    assert ran.returncode == 2 and 'lacks `version: 2`' in ran.stderr
+    assert ran.returncode == 2 and 'lacks `version: 2`' in ran.stderr and '--profile' in ran.stderr
     user.file.write_text(yaml.safe_dump({'actions': actions}))
     assert 'is valid as a profile' in user.run('config', 'check', user.file).stdout
 
