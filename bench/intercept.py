@@ -170,7 +170,7 @@ class Bench:
             print(f'`run -- true`, {kind}: median {statistics.median(times):.0f} ms, slowest {max(times):.0f} ms')
 
     def report_hooks(self, env: dict[str, str]) -> None:
-        """Node.js 20 also reads NODE_EXTRA_CA_CERTS at its start, so the run's other variables are shown apart."""
+        """Node.js may read NODE_EXTRA_CA_CERTS at its start, so the run's other variables are shown apart."""
         for runtime, (variable, flag, *programs) in HOOKS.items():
             unhooked = {name: value for name, value in env.items() if name != variable}
             for kind, program in zip(('empty program', 'with its HTTPS modules'), programs):
