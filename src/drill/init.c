@@ -11,7 +11,7 @@
 
 #include "base/err.h"
 #include "config/openapi/import.h"
-#include "drill/rehearsal/sample.h"
+#include "drill/scenario/sample.h"
 #include "drill/wire/target.h"
 #include "json/json.h"
 

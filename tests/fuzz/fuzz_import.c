@@ -6,7 +6,7 @@
  */
 #include "base/err.h"
 #include "config/openapi/import.h"
-#include "drill/rehearsal/sample.h"
+#include "drill/scenario/sample.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);
 

@@ -3,8 +3,6 @@ sources += files(
   'protection.c',
   'rehearsal.c',
   'rehearsal_case.c',
-  'sample.c',
-  'sample_pattern.c',
   'scene.c',
   'stage.c',
   'standin.c',

@@ -5,9 +5,9 @@
 #define DRILL_SCENE_H
 
 #include "config/settings.h"
-#include "drill/rehearsal/sample.h"
 #include "drill/rehearsal/stage.h"
 #include "drill/report/result.h"
+#include "drill/scenario/sample.h"
 
 enum {
 	SCENE_MEMORY_MAX = 64 * 1024 * 1024, /* of one action */

@@ -7,7 +7,7 @@
  *
  * Can fail: a pattern or a length that nothing was found for.
  */
-#include "drill/rehearsal/sample.h"
+#include "drill/scenario/sample.h"
 
 #include "base/buf.h"
 #include "base/err.h"

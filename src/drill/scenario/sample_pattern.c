@@ -6,7 +6,7 @@
  * (classes by name, back references) ends it.
  */
 #include "base/buf.h"
-#include "drill/rehearsal/sample.h"
+#include "drill/scenario/sample.h"
 
 enum { DEPTH_MAX = 16, REPEAT_MAX = 256, SET_MAX = 128 };
 

@@ -1,5 +1,5 @@
 /* Samples are within what their fields say, tell acts apart, and say when none is to be had. */
-#include "drill/rehearsal/sample.h"
+#include "drill/scenario/sample.h"
 
 #include "base/buf.h"
 #include "config/settings.h"
