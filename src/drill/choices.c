@@ -21,25 +21,24 @@ struct choices choices_of(const struct action *action)
 	};
 }
 
-void choices_write(const struct choices *choices, const char *end, struct buf *out)
+void choices_write(const struct choices *choices, struct buf *out)
 {
 	if (choices->can_finish)
 		buf_printf(
 			out,
-			"%s`finish: 10m`%s, the gateway makes a missing write by itself.%sDo not "
+			"%s`finish: 10m`%s, the gateway makes a missing write by itself.\nDo not "
 			"use `finish` if the client rolls back after an error, or if a late write "
-			"could undo a newer one.%s",
+			"could undo a newer one.\n",
 			choices->needs_probe ? "With a probe that can prove absence and " : "With ",
-			choices->needs_period ? ", which needs `for`" : "", end, end);
+			choices->needs_period ? ", which needs `for`" : "");
 	if (choices->can_hold)
 		buf_printf(
 			out,
 			"Without a search, if losing it is worse than repeating it, add `hold: 0s` "
-			"to `unique`. A retry is then sent.%s",
-			end);
+			"to `unique`. A retry is then sent.\n");
 	if (choices->waits)
 		buf_printf(out,
 			   "Without a search%s keep the default, and have an operator use `op "
-			   "resolve`.%s",
-			   choices->can_hold ? ", if repeating it is worse," : ",", end);
+			   "resolve`.\n",
+			   choices->can_hold ? ", if repeating it is worse," : ",");
 }

@@ -13,7 +13,7 @@ struct choices {
 
 struct choices choices_of(const struct action *action);
 
-/* Appends a sentence or two for each, with `end` after them. */
-void choices_write(const struct choices *choices, const char *end, struct buf *out);
+/* Appends a line or two for each. */
+void choices_write(const struct choices *choices, struct buf *out);
 
 #endif

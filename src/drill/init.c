@@ -206,10 +206,9 @@ static struct str with_marker(struct str text, struct str marker, struct arena *
 static int draft_action(const struct drill_init_options *options, const struct action *action,
 			struct arena *mem, struct draft *out_draft)
 {
-	struct sample_wish wish = {.run = STR("xqzj"), .number = 1};
 	char why[SAMPLE_WHY_MAX];
 	struct sample sample;
-	int r = sample_make(action, &wish, mem, &sample, why);
+	int r = sample_make(action, mem, &sample, why);
 
 	if (r == SAMPLE_IMPOSSIBLE)
 		return unfit(why, action->name);

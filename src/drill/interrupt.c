@@ -8,7 +8,6 @@
 #include "drill/interrupt.h"
 
 #include "base/err.h"
-#include "drill/folder.h"
 
 #include <poll.h>
 #include <sys/wait.h>
@@ -55,8 +54,6 @@ static void *run(void *owner)
 		;
 	pthread_mutex_lock(&interrupt->mutex);
 	end_group(interrupt->group);
-	if (interrupt->folder)
-		folder_remove(interrupt->folder);
 	_exit(SIGNAL_STATUS + number);
 }
 
@@ -102,10 +99,4 @@ void interrupt_release(struct interrupt *interrupt, pid_t group)
 		return;
 	interrupt->group = group;
 	pthread_mutex_unlock(&interrupt->mutex);
-}
-
-void interrupt_folder(struct interrupt *interrupt, const char *path)
-{
-	if (interrupt)
-		interrupt->folder = path;
 }

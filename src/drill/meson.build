@@ -8,7 +8,6 @@ subdir('report')
 subdir('scenario')
 subdir('wire')
 subdir('cases')
-subdir('rehearsal')
 subdir('command')
 subdir('search')
 

@@ -35,24 +35,6 @@ void sandbox_break_off(struct sandbox *sandbox);
 /* Once no exchange is left. */
 void sandbox_fini(struct sandbox *sandbox);
 
-/* A sandbox with its own loop and listener. */
-struct sandbox_host {
-	struct loop loop;
-	struct sandbox sandbox;
-	struct server server;
-	struct loop_sweeper sweeper; /* ends the loop once the last visit has ended */
-};
-
-/* Make a zeroed `host` listen on *address; the caller runs its loop. 0, or < 0 with *why. */
-int sandbox_host_open(struct sandbox_host *host, struct log *log, struct sockaddr_storage *address,
-		      const char **why);
-
-/* From its loop: close every connection. The loop ends soon after. */
-void sandbox_host_stop(struct sandbox_host *host);
-
-/* After the loop has ended, or after a failed open. */
-void sandbox_host_close(struct sandbox_host *host);
-
 /*
  * Serve on `address` until SIGINT or SIGTERM. Prints one line with the address on stdout.
  * 0, or a failure with its reason in *why (a constant text).

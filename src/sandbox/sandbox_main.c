@@ -1,5 +1,5 @@
 /*
- * Host the sandbox on one loop and one listener, for `counterfoil sandbox` and for the drill.
+ * Host the sandbox on one loop and one listener, for `counterfoil sandbox`.
  */
 #include "sandbox/sandbox.h"
 
@@ -17,6 +17,13 @@ enum {
 	BODY_TIMEOUT_MS = 30000,
 };
 
+struct sandbox_host {
+	struct loop loop;
+	struct sandbox sandbox;
+	struct server server;
+	struct loop_sweeper sweeper; /* ends the loop once the last visit has ended */
+};
+
 static void sweep(struct loop_sweeper *sweeper, int64_t now_ms)
 {
 	struct sandbox_host *host = list_entry(sweeper, struct sandbox_host, sweeper);
@@ -26,8 +33,8 @@ static void sweep(struct loop_sweeper *sweeper, int64_t now_ms)
 		loop_stop(&host->loop);
 }
 
-int sandbox_host_open(struct sandbox_host *host, struct log *log, struct sockaddr_storage *address,
-		      const char **why)
+static int sandbox_host_open(struct sandbox_host *host, struct log *log,
+			     struct sockaddr_storage *address, const char **why)
 {
 	const struct server_limits limits = {
 		.head = http_limits_default,
@@ -50,14 +57,14 @@ int sandbox_host_open(struct sandbox_host *host, struct log *log, struct sockadd
 			     address, false, why);
 }
 
-void sandbox_host_stop(struct sandbox_host *host)
+static void sandbox_host_stop(struct sandbox_host *host)
 {
 	sandbox_break_off(&host->sandbox);
 	server_drain(&host->server);
 	server_close(&host->server);
 }
 
-void sandbox_host_close(struct sandbox_host *host)
+static void sandbox_host_close(struct sandbox_host *host)
 {
 	loop_fini(&host->loop);
 	if (host->sandbox.world)

@@ -40,11 +40,10 @@ static void try_import(struct str text, const struct import_options *options)
 
 static int expect_sample(void *context, const struct action *action)
 {
-	const struct sample_wish wish = {.run = STR("fuzz"), .number = 1};
 	char why[SAMPLE_WHY_MAX];
 	struct sample sample;
 
-	if (sample_make(action, &wish, context, &sample, why) == 0)
+	if (sample_make(action, context, &sample, why) == 0)
 		require(str_starts_with(sample.path, STR("/")) &&
 			str_starts_with(sample.body, STR("{")));
 	return 0;

@@ -16,7 +16,6 @@
 #include "base/line_wrap.h"
 #include "drill/cases/case.h"
 #include "drill/drill.h"
-#include "drill/rehearsal/rehearsal.h"
 #include "drill/report/report.h"
 
 #include <errno.h>
@@ -36,7 +35,6 @@ enum {
 	OPTION_OUTPUT,
 	OPTION_JSON,
 	OPTION_CONFIG,
-	OPTION_GATE,
 	OPTION_OF_COMMAND, /* and all that follow */
 };
 
@@ -52,8 +50,7 @@ static const struct command_option options[] = {
 	 true},
 	{"--output", "FILE", "default output file for reports"},
 	{"--json", NULL, "the same as --report json"},
-	{"--config", "FILE", "the command's configuration, or one to test by itself"},
-	{"--gate", "PROGRAM", "the counterfoil binary to test"},
+	{"--config", "FILE", "the command's configuration"},
 	{"--reset", "COMMAND", "restore the test environment before each case"},
 	{"--check", "COMMAND", "judge each case's final state, instead of the count"},
 	{"--strict", NULL,
@@ -138,8 +135,7 @@ static int read_names(const struct command_call *call, size_t option, const char
 		if (*count == DRILL_NAMES_MAX)
 			return command_misused(call->command, "more than %d names",
 					       DRILL_NAMES_MAX);
-		if (call->program || call->options[OPTION_CONFIG] ||
-		    drill_case_find(str_from(name))) {
+		if (call->program || drill_case_find(str_from(name))) {
 			names[(*count)++] = name;
 			continue;
 		}
@@ -246,34 +242,6 @@ static int run_all(const struct scenario *scenarios, const struct wish *wish, si
 	return r;
 }
 
-/* --config: the actions of a configuration instead of scenarios. */
-static int rehearse(const struct command_call *call, const struct wish *wish, struct arena *mem)
-{
-	const struct rehearsal_options how = {.config = call->options[OPTION_CONFIG],
-					      .gate = call->options[OPTION_GATE],
-					      .skip = wish->choice.skip,
-					      .skip_count = wish->choice.skip_count};
-	struct drill_report report = {.program_version = STR(COUNTERFOIL_VERSION),
-				      .began_ms = env_wall_ms(&env_machine)};
-	struct settings_report wrong;
-	char why[REHEARSAL_WHY_MAX];
-	struct interrupt interrupt;
-	int r;
-
-	if (!interrupt_begin(&interrupt))
-		return EXIT_NOT_JUDGED;
-	settings_report_init(&wrong);
-	r = drill_rehearse(&how, &interrupt, mem, &report, &wrong, why);
-	settings_report_print(&wrong, stderr);
-	settings_report_fini(&wrong);
-	interrupt_end(&interrupt);
-	if (r == REHEARSAL_FAILED)
-		command_message("%s", why);
-	if (r == 0)
-		return conclude(&report, wish);
-	return r == REHEARSAL_WRONG ? EXIT_USAGE : EXIT_NOT_JUDGED;
-}
-
 static int drill_all(const struct command_call *call, const struct wish *wish, struct arena *mem)
 {
 	struct scenario *scenarios = arena_zalloc(mem, call->operand_count * sizeof(*scenarios));
@@ -344,22 +312,15 @@ static void take_scenarios(struct command_call *call)
 	call->program = NULL;
 }
 
-static bool has_scenario_options(const struct command_call *call)
-{
-	return call->options[OPTION_TARGET] || call->options[OPTION_KILL] ||
-	       call->options[OPTION_START] || call->options[OPTION_CASE];
-}
-
-/* Scenarios or a configuration, each with its own options. 0, or the exit status. */
+/* Scenarios or a command, each with its own options. 0, or the exit status. */
 static int check_line(const struct command_call *call)
 {
 	bool has_config = call->options[OPTION_CONFIG];
 
-	if (call->program &&
-	    (call->operand_count || call->options[OPTION_TARGET] || call->options[OPTION_KILL] ||
-	     call->options[OPTION_START] || call->options[OPTION_GATE]))
-		return command_misused(call->command, "scenarios, --target, --kill, --start and "
-						      "--gate cannot be used with a command");
+	if (call->program && (call->operand_count || call->options[OPTION_TARGET] ||
+			      call->options[OPTION_KILL] || call->options[OPTION_START]))
+		return command_misused(call->command, "scenarios, --target, --kill and --start "
+						      "cannot be used with a command");
 	if (call->program)
 		return has_config ? EXIT_DONE : old_command_refuse(call, "a command's drill");
 	if (option_of_command(call))
@@ -369,16 +330,13 @@ static int check_line(const struct command_call *call)
 	if (call->operand_count > DRILL_SCENARIOS_MAX)
 		return command_misused(call->command, "more than %d scenarios",
 				       DRILL_SCENARIOS_MAX);
-	if (!has_config && !call->operand_count)
-		return command_misused(call->command, "drill needs SCENARIO, or --config FILE");
-	if (has_config && call->operand_count)
-		return command_misused(call->command,
-				       "give either scenario files or one --config FILE");
-	if (has_config && has_scenario_options(call))
-		return command_misused(call->command, "--target, --kill, --start and "
-						      "--case cannot be used with --config");
-	if (!has_config && call->options[OPTION_GATE])
-		return command_misused(call->command, "--gate requires --config");
+	if (has_config || !call->operand_count) {
+		command_message("drill needs either a command or a scenario; run one of these:");
+		fputs("  counterfoil drill --config FILE -- COMMAND   tests your agent\n"
+		      "  counterfoil drill SCENARIO                   tests your API\n",
+		      stderr);
+		return EXIT_USAGE;
+	}
 	return EXIT_DONE;
 }
 
@@ -397,11 +355,7 @@ static int run_drill(const struct command_call *call)
 	if (status != 0)
 		return status;
 	arena_init(&mem, DRILL_MEMORY_MAX);
-	if (call->program)
-		status = drill_command(call, &wish, &mem);
-	else
-		status = call->options[OPTION_CONFIG] ? rehearse(call, &wish, &mem)
-						      : drill_all(call, &wish, &mem);
+	status = call->program ? drill_command(call, &wish, &mem) : drill_all(call, &wish, &mem);
 	arena_fini(&mem);
 	return status;
 }
@@ -442,14 +396,13 @@ static const struct command_section sections[] = {
 	{"Options for a command",
 	 "--strict --reset --check --task --timeout --yes --data --host --profile"},
 	{"Options for a scenario", "--target --kill --start"},
-	{"Options for a file alone", "--gate"},
 	{0},
 };
 
 const struct command command_drill = {
 	.name = "drill",
 	.summary = "tests an agent or an API by injecting faults and counting effects",
-	.usage = "--config FILE [OPTIONS] [-- COMMAND] | SCENARIO... [OPTIONS]",
+	.usage = "--config FILE [OPTIONS] -- COMMAND | SCENARIO... [OPTIONS]",
 	.text = "To test a command with its file:\n"
 		"  counterfoil drill --strict --config counterfoil.yaml -- ./agent\n"
 		"Two unprotected runs show which writes to expect. Each route then meets a\n"
@@ -459,8 +412,6 @@ const struct command command_drill = {
 		"To test an API with a scenario, which describes a write and how to count it:\n"
 		"  counterfoil drill scenario.yaml\n\n"
 		"Both make real writes, some of them twice, so use a test environment.\n\n"
-		"To test only a file's actions, against a mock upstream:\n"
-		"  counterfoil drill --config counterfoil.yaml\n\n"
 		"Exit status: 0 every case passed or did not apply, 1 a case failed, 2 invalid\n"
 		"scenario or configuration (nothing was sent), 3 a case could not be evaluated.\n",
 	.options = options,

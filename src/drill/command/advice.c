@@ -219,7 +219,7 @@ static void advise_held(const struct snippet *snippet)
 		return;
 	}
 	advise_recovery(snippet);
-	choices_write(&snippet->request->choices, "\n", snippet->out);
+	choices_write(&snippet->request->choices, snippet->out);
 }
 
 /* `met_fault`: the missing write is the one that got an error and did not execute. */
@@ -243,7 +243,7 @@ static void advise_missing(const struct snippet *snippet, bool met_fault)
 	if (met_fault && request->choices.waits)
 		advise_held(snippet);
 	else if (met_fault)
-		choices_write(&request->choices, "\n", snippet->out);
+		choices_write(&request->choices, snippet->out);
 }
 
 static void advise_twice(const struct snippet *snippet, const struct repeat *it, bool was_absent)

@@ -83,11 +83,6 @@ int shell_start(struct str command, struct shell_child *out_child, char why[SHEL
 	return shell_start_with(command, NULL, out_child, why);
 }
 
-bool shell_is_over(const struct shell_child *child)
-{
-	return child->pid == 0 || wait_over(child, 0);
-}
-
 void shell_last_words(const struct shell_child *child, char out[SHELL_WHY_MAX])
 {
 	off_t size = child->output >= 0 ? lseek(child->output, 0, SEEK_END) : 0;

@@ -41,9 +41,6 @@ int shell_start(struct str command, struct shell_child *out_child, char why[SHEL
 int shell_start_with(struct str command, const int *stdio, struct shell_child *out_child,
 		     char why[SHELL_WHY_MAX]);
 
-/* Has its leader ended? */
-bool shell_is_over(const struct shell_child *child);
-
 /* The end of what it wrote, one line, in `out`. */
 void shell_last_words(const struct shell_child *child, char out[SHELL_WHY_MAX]);
 

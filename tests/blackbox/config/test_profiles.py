@@ -188,12 +188,3 @@ def test_a_reload_reads_the_profile_again(serve, own, token):
     gate.signal_reload()
     keys = (f'{token}-{n}' for n in range(10000))
     assert eventually(lambda: action_of(gate, gate.post('/carts', next(keys))) == 'carts.create')
-
-
-def test_the_drill_tests_a_configuration_with_profiles(tmp_path, own):
-    profiled = {'url': 'http://127.0.0.1:9', 'profile': str(own)}
-    (tmp_path / 'gate.yaml').write_text(json.dumps({'version': 2,
-                                                    'upstreams': {'default': profiled, 'second': profiled},
-                                                    'actions': {'mine': {'route': 'POST /notes'}}}))
-    done = command('drill', '--config', tmp_path / 'gate.yaml', seconds=120)
-    assert (done.returncode, 'orders.create' in done.stdout, ' 0 failed' in done.stdout) == (0, True, True), done

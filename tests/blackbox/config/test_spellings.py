@@ -4,8 +4,6 @@ from datetime import datetime, timedelta, timezone
 
 import pytest
 
-from harness.gate import command
-
 CONFIG = """
 version: 2
 accounts: {from: credential}
@@ -51,13 +49,6 @@ def test_block_scalars_keep_their_text(gate):
     described = gate.get('/.counterfoil/actions').body
     assert b'"Writes a note for the next shift"' in described
     assert rb'"What happened.\nKeep it short."' in described
-
-
-@pytest.mark.slow
-def test_rehearsal_reads_the_same_file(tmp_path, config_of_file):
-    (tmp_path / 'gate.yaml').write_text(config_of_file)
-    result = command('drill', '--config', tmp_path / 'gate.yaml', seconds=120)
-    assert result.returncode == 0 and 'memos' in result.stdout, result
 
 
 def spell(rng, cents, instant):

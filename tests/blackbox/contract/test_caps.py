@@ -312,13 +312,6 @@ def test_one_request_cannot_carry_several_counted_writes(start_gate, upstream, n
         assert (last.status, member in last.json(), len(upstream.seen(path))) == (429, True, 2)
 
 
-@pytest.mark.slow
-def test_drill_of_a_file_is_not_stopped_by_its_caps(upstream, tmp_path):
-    (tmp_path / 'file.yaml').write_text(capped(upstream, COUNT, EUR))
-    drilled = command('drill', '--config', tmp_path / 'file.yaml', seconds=120)
-    assert drilled.returncode == 0, drilled.stdout
-
-
 def test_caps_that_could_not_hold_do_not_load(upstream, tmp_path):
     wrong = {
         'is empty': [], 'too many': [COUNT] * 25, 'not a mapping': [5], 'no `per`': [{'writes': 1}],

@@ -18,6 +18,8 @@ NAMES = collections.defaultdict(list)
 for line in pathlib.Path(__file__).with_name('names-0.10.0.txt').read_text().splitlines():
     if line and not line.startswith('#'):
         NAMES[line.split()[0]].append(line.split(maxsplit=1)[1])
+# The changelog has an upgrade step for each.
+REMOVED = {'option': {'drill --gate'}}
 ABSENT = 'no_such_name'
 MONEY = {'id': {'type': 'string', 'required': True},
          'amount': {'type': 'money', 'currency': 'currency', 'unit': 'minor', 'required': True},
@@ -156,7 +158,7 @@ def used(tmp_path_factory):
 
 def missing(kind, names):
     assert NAMES[kind]
-    return [name for name in NAMES[kind] if name not in names]
+    return [name for name in NAMES[kind] if name not in names and name not in REMOVED.get(kind, ())]
 
 
 def test_commands_and_options():

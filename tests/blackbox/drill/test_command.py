@@ -213,3 +213,12 @@ def test_request_for_an_upgrade_passes(user):
     user.configure()
     upgrade = 'curl -fsS "$API/events" -H "Connection: Upgrade" -H "Upgrade: websocket"\n'
     assert user.drill('no-fault', script=upgrade + PAYS_TWO).results == ['once']
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('line', [['--config', 'counterfoil.yaml'], ['--config', 'counterfoil.yaml', 'api.yaml'], []])
+def test_without_a_command_or_scenario_names_both_drills(user, line):
+    user.configure()
+    ran = user.run('drill', *line)
+    assert (ran.returncode, ran.stdout) == (2, '')
+    assert 'counterfoil drill --config FILE -- COMMAND' in ran.stderr and 'counterfoil drill SCENARIO' in ran.stderr

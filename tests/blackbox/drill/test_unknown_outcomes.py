@@ -1,5 +1,4 @@
-"""Both drills on the choices after an unknown outcome: `finish`, the outbox, `unique.hold` and the default."""
-import json
+"""The drill on the choices after an unknown outcome: `finish`, the outbox, `unique.hold` and the default."""
 import re
 import time
 import xml.etree.ElementTree
@@ -20,8 +19,6 @@ HOLD = {'unique': {**CONTENT, 'hold': '0s'}}
 # Its settle is the default, two minutes.
 PROBE = {'get': '/v1/payments?invoice={invoice}', 'found': {'status': 200, 'at': '/data/0', 'as': 201},
          'absent': {'status': 200, 'empty': '/data'}}
-SCAN = {'get': '/v1/payments', 'found': {'status': 200, 'as': 201},
-        'scan': {'items': '/data', 'marker': '/reference', 'id': '/id', 'created': '/created_at', 'consistent': True}}
 FINISH = {**KEYED, 'probe': PROBE, 'finish': '10m'}
 OUTBOX = {**KEYED, 'probe': PROBE, 'dispatch': 'outbox'}
 # Like a model, it goes on after an error.
@@ -31,11 +28,6 @@ GOES_ON = PAYS_TWO.replace('post', 'send').replace('; done', ' || true; done')
 def offered(text: str) -> list[str]:
     choices = {'finish': '`finish: 10m`', 'hold': '`hold: 0s`', 'default': 'keep the default'}
     return [name for name, words in choices.items() if words in text]
-
-
-def rehearse(user: User) -> tuple[int, dict[str, Settings]]:
-    ran = user.run('drill', '--config', user.file, '--report', 'json')
-    return ran.returncode, {case['name']: case for case in json.loads(ran.stdout)['scenarios'][0]['cases']}
 
 
 def configure_tool(user: User, **settings: Any) -> None:
@@ -51,12 +43,11 @@ def configure_tool(user: User, **settings: Any) -> None:
     ({**KEYED, 'dispatch': 'outbox'}, ['default']),
 ], ids=['content', 'business key', 'confirming probe', 'outbox'])
 def test_held_write_gets_the_choices_that_apply(user: User, pay: Settings, choices: list[str]) -> None:
-    """It is still `held`, which passes. The drill of the file names the same settings."""
+    """It is still `held`, which passes."""
     user.configure(pay)
     ran = user.drill('error-before')
     assert (ran.returncode, ran.results, user.api.counts()[-1]) == (0, ['held'], 1)
     assert offered(ran.cases[0]['advice']) == choices
-    assert set(offered(rehearse(user)[1]['gaps']['seen'])) | {'default'} == set(choices)
 
 
 def test_duplicate_does_not_hide_the_choices(user: User) -> None:
@@ -168,32 +159,3 @@ def test_marker_is_not_named_as_a_difference(user: User) -> None:
                     'probe': {**PROBE, 'get': '/v1/payments?customer={marker}'}})
     ran = user.drill('restart')
     assert ran.results == ['twice'] and 'differed' not in ran.stdout and 'as in a restart' in ran.stdout
-
-
-@pytest.mark.parametrize('pay, verdict, effects', [
-    ({**FINISH, 'probe': {**PROBE, 'values': 'INV-[0-9]+'}}, 'pass', 1),
-    ({**FINISH, 'probe': {**PROBE, 'values': {'invoice': '.*'}}}, 'pass', 1),
-    ({'unique': CONTENT, 'finish': '10m', 'marker': {'at': '/reference'}, 'probe': SCAN}, 'pass', 1),
-    ({**FINISH, 'approval': {'when': 'always'}}, 'pass', 1),
-    ({**FINISH, 'probe': {'command': ['false']}}, 'not_applicable', None),
-], ids=['probe', 'mapping', 'scan', 'approval', 'command'])
-def test_file_with_finish(user: User, pay: Settings, verdict: str, effects: int | None) -> None:
-    user.configure(pay, undeclared='deny')
-    status, cases = rehearse(user)
-    lost = cases['request-lost']
-    assert (status, lost['verdict'], (lost.get('effects') or {}).get('after')) == (0, verdict, effects)
-    assert 'Until `finish` has passed' in cases['protection']['seen']
-
-
-@pytest.mark.parametrize('hold, effects', [('0s', 2), ('5m', 1)])
-def test_file_with_hold(user: User, hold: str, effects: int) -> None:
-    user.configure({'unique': {**CONTENT, 'hold': hold}})
-    status, cases = rehearse(user)
-    assert (status, cases['answer-dropped']['effects']['after']) == (0, effects) and 'request-lost' not in cases
-    assert 'once `hold` has passed' in cases['gaps']['seen'] and 'operator' not in cases['gaps']['seen']
-
-
-def test_file_with_a_tool_under_hold(user: User) -> None:
-    configure_tool(user, **HOLD)
-    status, cases = rehearse(user)
-    assert status == 0 and 'once `hold` has passed' in cases['gaps']['seen']

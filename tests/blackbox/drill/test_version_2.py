@@ -1,11 +1,10 @@
-"""Both drills with a version 2 file."""
+"""The drill with a version 2 file."""
 import json
 import re
 import shlex
 import sys
 
 import pytest
-import yaml
 
 from harness.drilled import PAY, PAYS_TWO
 from run.test_billing_agent import EXAMPLE, README, Trial
@@ -55,30 +54,3 @@ def test_billing_agent_passes_its_drill(user):
                for route in json.loads(ran.stdout)['scenarios']}
     assert ran.returncode == 0 and results[PAY] == ['once'] * 6
     assert results['tool:send_receipt'] == ['once', 'held', 'held', 'held', 'once', 'once']
-
-
-@pytest.mark.parametrize('pay', [
-    {'unique': {'by': ['header:Idempotency-Key']}, 'downstream_key': {'header': 'Idempotency-Key', 'from': 'client'}},
-    {}, {'unique': {'per': 'task'}}, {**PER_TASK, 'approval': {'when': 'always'}},
-    {'unique': {'by': ['/order/id', 'header:X-Shop']}, 'succeeded_when': [{'status': 200, 'at': '/receipt'}]},
-    {**probed(), 'lock': {'on': ['invoice']}}, {**KEYED, 'probe': probed()['probe']}, {**KEYED, 'dispatch': 'outbox'},
-])
-def test_configuration_passes(user, pay):
-    user.file.write_text(yaml.safe_dump({
-        'version': 2, 'undeclared': 'deny', 'actions': {'pay': {'route': PAY, 'upstream': 'bank', **pay}},
-        'upstreams': {'default': {'url': user.api.url}, 'bank': {'url': 'http://127.0.0.1:9'}}}))
-    ran = user.run('drill', '--config', user.file, '--report', 'json')
-    cases = {case['name']: case for case in json.loads(ran.stdout)['scenarios'][0]['cases']}
-    assert ran.returncode == 0 and cases['replay']['verdict'] == cases['answer-dropped']['verdict'] == 'pass'
-    effects = [1, 1] if pay and 'header:Idempotency-Key' not in str(pay) else [0, 2]
-    assert [cases[name]['effects']['after'] for name in ('key-missing', 'two-tokens')] == effects
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize('example', ['billing-agent', 'fleet', 'workers'])
-def test_example_configuration_passes(user, example):
-    settings = yaml.safe_load((EXAMPLE.with_name(example) / 'counterfoil.yaml').read_text())
-    for name, upstream in settings['upstreams'].items():
-        upstream['url'] = f'{user.api.url}/{name}'
-    user.file.write_text(yaml.safe_dump(settings))
-    assert user.run('drill', '--config', user.file).returncode == 0

@@ -157,13 +157,6 @@ def test_init_shows_the_fields_of_an_array(user):
     assert '/0/invoice, /0/customer, /0/meta/run_id' in ran.stdout
 
 
-@pytest.mark.parametrize('unique', [CONTENT, PERIOD])
-def test_file_alone_passes(user, unique):
-    user.configure({'unique': unique})
-    ran = user.run('drill', '--config', user.file)
-    assert ran.returncode == 0 and ('sent twice without a key: 1 effect' in ran.stdout) == (unique == PERIOD)
-
-
 LIMITED = {'status': 429, 'object': 'error', 'code': 'rate_limited', 'request_id': 'r'}
 PAGE = {'object': 'page', 'id': 'canary', 'request_id': 'r'}
 

@@ -210,21 +210,6 @@ def test_a_marker_in_the_variable_of_a_mutation(upstream, number, send, query, v
     assert upstream.effects(seen.path) == 1
 
 
-def test_the_drill_rehearses_markers(tmp_path):
-    fields = {'fields': {'ref': {'type': 'string', 'required': True}, 'body': {'type': 'string'}}}
-    search = {'post': '/find', 'with': {'filter': [{'ref': '{ref}'}], 'limit': 5},
-              'found': {'status': 200, 'at': '/data/0'}, 'absent': {'status': 200, 'empty': '/data'}}
-    moved = {**SCAN, 'scan': {**SCAN['scan'], 'marker': '/properties/mine', 'same': ['/ref']}}
-    actions = {'scan': {'marker': APPEND, 'probe': SCAN}, 'moved': {'marker': MARKERS['slack'], 'probe': moved},
-               'query': {'marker': {'at': '/tag', 'in': 'query'}, 'probe': SCAN},
-               'graphql': {'marker': {'at': '/id', 'format': 'uuid'}, 'probe': BY_ID},
-               'post': {'unique': {'by': ['ref']}, 'probe': {**search, 'settle': '0s'}, 'lookup': search}}
-    (tmp_path / 'gate.yaml').write_text(ruled('http://127.0.0.1:9', {
-        name: {'route': f'POST /{name}-write/{{n}}', **fields, **rules} for name, rules in actions.items()}, version=2))
-    ran = command('drill', '--config', tmp_path / 'gate.yaml', seconds=120)
-    assert ran.returncode == 0 and ran.stdout.count('reconciled: 1 effect') == len(actions), ran.stdout + ran.stderr
-
-
 def test_an_older_resource_with_the_clients_id_is_not_the_result(gate, upstream, number, token):
     id = str(uuid.uuid4())
     upstream.always(f'/graphql/{number}', said({'data': {'issue': {'id': id, 'createdAt': '2020-01-01T00:00:01Z'}}}))

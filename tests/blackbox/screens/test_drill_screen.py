@@ -73,14 +73,6 @@ def test_a_failure_has_every_word_that_a_pipe_gets(user):
     assert shown.lines[-2:] == [f'FAIL  POST {ROUTE.format("issues")}  1 passed, 1 failed', totals]
 
 
-def test_a_file_names_each_gap_once(user):
-    declare(user, has_probes=False)
-    shown = drill(user, '--config', user.file)
-    assert shown.status == 0 and fits(shown) and 'replay on issues' in shown.raw
-    assert all(re.search(rf'ok {name} \d+ passed, \d+ n/a \[1\]', shown.text) for name in WRITES)
-    assert shown.text.count('No probe or downstream key') == 1 and 'Undeclared writes are only recorded' in shown.text
-
-
 def test_an_api_says_what_was_not_tested(user):
     (user.home / 'api.yaml').write_text(yaml.safe_dump({
         'name': 'open a ticket \u202e' + 'with a long name ' * 4, 'target': user.api.url,

@@ -1,4 +1,4 @@
-/* Samples are within what their fields say, tell acts apart, and say when none is to be had. */
+/* Samples are within what their fields say, and say when none is to be had. */
 #include "drill/scenario/sample.h"
 
 #include "base/buf.h"
@@ -33,13 +33,12 @@ static const struct action *action(struct str rest)
 	return &settings->actions[0];
 }
 
-static struct sample make(const struct action *of, struct sample_wish wish)
+static struct sample make(const struct action *of)
 {
 	char why[SAMPLE_WHY_MAX];
 	struct sample sample;
 
-	wish.run = STR("test");
-	assert_int_equal(sample_make(of, &wish, &mem, &sample, why), 0);
+	assert_int_equal(sample_make(of, &mem, &sample, why), 0);
 	return sample;
 }
 
@@ -56,55 +55,24 @@ static void test_fields(void **state)
 {
 	const struct action *of =
 		action(STR("    route: \"POST /v1/{shop}/orders\"\n    fields:\n"
-			   "      amount: {type: money, currency: currency, unit: minor, required: "
-			   "true, minimum: 500}\n"
-			   "      currency: {type: string, required: true}\n"
+			   "      amount: {type: integer, required: true, minimum: 500}\n"
 			   "      kind: {type: string, enum: [big, small]}\n"
 			   "      code: {type: string, pattern: \"^INV-[0-9]{4,6}(-[a-f]+)?$\"}\n"
 			   "      short: {type: string, max_length: 4}\n"
 			   "      made: {type: string, server_assigned: true}\n"
 			   "      note: {type: string}\n"));
-	struct sample one = make(of, (struct sample_wish){.number = 1});
-	struct sample two = make(of, (struct sample_wish){.number = 2});
+	struct sample one = make(of);
 	int64_t amount;
 
-	assert_true(str_equal(one.path, STR("/v1/drilltest00001/orders")));
-	assert_true(str_equal(one.marker, STR("drilltest00001")));
+	assert_true(str_equal(one.path, STR("/v1/drillxqzj00001/orders")));
+	assert_true(str_equal(one.marker, STR("drillxqzj00001")));
 	assert_true(json_number_to_i64(&at(one.body, "/amount")->number, &amount));
 	assert_true(amount >= 500);
-	assert_true(str_equal(at(one.body, "/currency")->string, STR("EUR")));
+	assert_true(str_equal(at(one.body, "/kind")->string, STR("big")));
 	assert_true(at(one.body, "/short")->string.len == 4);
 	assert_null(at(one.body, "/made"));
 	assert_true(str_starts_with(at(one.body, "/code")->string, STR("INV-")));
-	assert_false(str_equal(at(one.body, "/code")->string, at(two.body, "/code")->string));
-	assert_false(str_equal(at(one.body, "/note")->string, at(two.body, "/note")->string));
-	two = make(of, (struct sample_wish){.number = 1});
-	assert_str(two.body, (char *)one.body.at);
-}
-
-static void test_the_same_parts(void **state)
-{
-	const struct action *of = action(STR(
-		"    route: POST /v1/x\n    fields: {a: {type: string, required: true}, b: {type: "
-		"string}}\n    lock: {on: [a], held: refuse}\n"));
-	struct sample one = make(of, (struct sample_wish){.number = 1});
-	struct sample two = make(of, (struct sample_wish){.number = 2,
-							  .same_number = 1,
-							  .same = of->lock.on,
-							  .same_count = of->lock.count});
-
-	assert_true(str_equal(at(one.body, "/a")->string, at(two.body, "/a")->string));
-	assert_false(str_equal(at(one.body, "/b")->string, at(two.body, "/b")->string));
-}
-
-static void test_a_token_in_the_body(void **state)
-{
-	const struct action *of =
-		action(STR("    route: POST /v1/x\n    token: {from: body, pointer: /request_id}\n"
-			   "    fields: {a: {type: string, required: true}}\n"));
-	struct sample sample = make(of, (struct sample_wish){.number = 1, .token = STR("t-1")});
-
-	assert_true(str_equal(at(sample.body, "/request_id")->string, STR("t-1")));
+	assert_true(str_equal(at(one.body, "/note")->string, one.marker));
 }
 
 static void test_none_to_be_had(void **state)
@@ -112,11 +80,10 @@ static void test_none_to_be_had(void **state)
 	const struct action *of =
 		action(STR("    route: POST /v1/x\n    fields:\n      a: {type: string, required: "
 			   "true, pattern: \"^[[:alpha:]]{3}$\"}\n"));
-	struct sample_wish wish = {.run = STR("test"), .number = 1};
 	char why[SAMPLE_WHY_MAX];
 	struct sample sample;
 
-	assert_int_equal(sample_make(of, &wish, &mem, &sample, why), SAMPLE_IMPOSSIBLE);
+	assert_int_equal(sample_make(of, &mem, &sample, why), SAMPLE_IMPOSSIBLE);
 	assert_non_null(strstr(why, "field a"));
 }
 
@@ -147,8 +114,6 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_teardown(test_fields, teardown),
-		cmocka_unit_test_teardown(test_the_same_parts, teardown),
-		cmocka_unit_test_teardown(test_a_token_in_the_body, teardown),
 		cmocka_unit_test_teardown(test_none_to_be_had, teardown),
 		cmocka_unit_test(test_patterns),
 	};

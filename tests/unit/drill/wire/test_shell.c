@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 static void test_output_of_a_command(void **state)
@@ -73,7 +74,7 @@ static void test_a_group_ends_whole(void **state)
 		shell_last_words(&child, text);
 	}
 	assert_true(text[0]);
-	assert_false(shell_is_over(&child));
+	assert_int_equal(waitpid(child.pid, NULL, WNOHANG), 0);
 	shell_end(&child, 0);
 	assert_int_equal(child.pid, 0);
 	assert_true(goes_away((pid_t)strtol(text, NULL, 10)));

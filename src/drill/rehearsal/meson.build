@@ -1,9 +1,0 @@
-sources += files(
-  'derived.c',
-  'protection.c',
-  'rehearsal.c',
-  'rehearsal_case.c',
-  'scene.c',
-  'stage.c',
-  'standin.c',
-  'standin_store.c')
