@@ -4,12 +4,9 @@
 // With it, the entry connects as its host would have. A tool call always gets an answer, and is sent again only after
 // the server has refused it. The gateway learns of such a refusal, and takes it from no one without the wrapper's key.
 import { subscribe } from 'node:diagnostics_channel';
-import { once } from 'node:events';
 import { readdirSync, realpathSync } from 'node:fs';
-import { createInterface } from 'node:readline';
 import { pathToFileURL } from 'node:url';
 
-const NODE_MIN = '20.18.1'; // as MCP_REMOTE_NODE in src/mcp/protocol/message.h
 const OPTIONS = ['--enable-proxy', '--headers-timeout', '0', '--body-timeout', '0', '--protocol', 'auto'];
 const TRANSPORT_ERROR = -32001; // mcp-remote's code for every failure of its own
 const SIGN_IN_MS = 20_000, BODY_MAX = 1024;
@@ -125,16 +122,6 @@ async function allowNewServers(directory) {
 	}
 }
 
-// Hosts hide standard error, so the first request gets the reason too.
-async function refuseOldNode() {
-	const reason = `needs Node.js ${NODE_MIN} or later, but found ${process.versions.node}; upgrade it`;
-
-	console.error(`Fatal error: mcp-remote ${reason}`);
-	const [line] = await once(createInterface(process.stdin), 'line');
-	console.log(JSON.stringify(failure(JSON.parse(line).id, reason)));
-	process.exit(1);
-}
-
 // A proxy would reach its own loopback interface. A run's proxy has its own exceptions.
 function exemptLoopback() {
 	const listed = process.env.no_proxy ?? process.env.NO_PROXY ?? '';
@@ -146,7 +133,6 @@ function exemptLoopback() {
 }
 
 async function patch(program) {
-	if (process.versions.node.localeCompare(NODE_MIN, 'en', {numeric: true}) < 0) await refuseOldNode();
 	delete process.env.COUNTERFOIL_BRIDGE_KEY;
 	process.argv.push(...OPTIONS);
 	for (const name of ['HTTP_PROXY', 'http_proxy', 'HTTPS_PROXY', 'https_proxy'])

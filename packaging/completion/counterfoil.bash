@@ -31,7 +31,6 @@ _counterfoil_value() {
 		;;
 	'--report '*) _counterfoil_reply -W "table tap junit json html" ;;
 	'--role '*) _counterfoil_reply -W "agent approver operator auditor" ;;
-	'--version '*) _counterfoil_reply -W 2 ;;
 	'--store '*) _counterfoil_reply -W sqlite ;;
 	'--listen '* | '--admin '*) _counterfoil_reply -W "127.0.0.1:8080 127.0.0.1:8081" ;;
 	'--state '*)

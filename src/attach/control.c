@@ -18,18 +18,7 @@
 
 enum { URL_MEMORY = 128 * 1024 };
 
-/* ATTACH_RETIRE as it is sent. Releases 0.4.0 to 0.10.0 read this as a hello, on LP64. */
-struct retire_request {
-	char version[ATTACH_VERSION_SIZE];
-	int purpose; /* RETIRE_PURPOSE */
-	char unused[41316];
-	int64_t protocol; /* not 0 */
-	char unused_too[45400];
-	int64_t is_stop;
-};
-enum { RETIRE_PURPOSE = 5 };
-
-static_assert(offsetof(struct retire_request, is_stop) == 86792 &&
+static_assert(offsetof(struct attach_hello, is_stop) == 72 && ATTACH_RETIRE == 5 &&
 		      offsetof(struct attach_hello, protocol) == 64 &&
 		      offsetof(struct attach_reply, version) == 1032,
 	      "other releases rely on these offsets");
@@ -112,42 +101,25 @@ size_t attach_message_receive(int fd, void *out, size_t size, int *out_files, si
 	return (size_t)len;
 }
 
-static bool retire_send(int fd, bool is_stop)
-{
-	const struct retire_request request = {
-		.purpose = RETIRE_PURPOSE, .protocol = ATTACH_PROTOCOL, .is_stop = is_stop};
-
-	return attach_message_send(fd, &request, sizeof(request), NULL, 0);
-}
-
 static bool hello_send(int fd, const struct attach_hello *hello, const int *pipes)
 {
 	struct attach_hello sent = *hello;
 
-	if (hello->purpose == ATTACH_RETIRE)
-		return retire_send(fd, hello->is_stop);
-	sent.protocol = ATTACH_PROTOCOL;
+	sent.protocol = hello->purpose == ATTACH_RETIRE ? ATTACH_RETIRE_PROTOCOL : ATTACH_PROTOCOL;
 	sent.network = attach_network();
 	return attach_message_send(fd, &sent, sizeof(sent), pipes, pipes ? ATTACH_PIPES : 0);
 }
 
 bool attach_hello_receive(int fd, struct attach_hello *out, int out_pipes[ATTACH_PIPES])
 {
-	union {
-		struct attach_hello hello;
-		struct retire_request retire;
-	} message;
-	size_t len = attach_message_receive(fd, &message, sizeof(message), out_pipes, ATTACH_PIPES);
+	size_t len = attach_message_receive(fd, out, sizeof(*out), out_pipes, ATTACH_PIPES);
 
-	if (message.retire.purpose == RETIRE_PURPOSE)
+	if (out->protocol == ATTACH_RETIRE_PROTOCOL && out->purpose == ATTACH_RETIRE)
 		*out = (struct attach_hello){.protocol = ATTACH_PROTOCOL,
 					     .purpose = ATTACH_RETIRE,
-					     .is_stop = message.retire.is_stop != 0};
-	else if (message.hello.protocol == ATTACH_PROTOCOL)
-		*out = message.hello;
-	else
-		memset(out, 0, sizeof(*out));
-	sodium_memzero(&message, sizeof(message));
+					     .is_stop = out->is_stop};
+	else if (out->protocol != ATTACH_PROTOCOL)
+		sodium_memzero(out, sizeof(*out));
 	TERMINATE(out->version);
 	TERMINATE(out->config);
 	TERMINATE(out->previous_file);

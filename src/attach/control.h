@@ -3,9 +3,8 @@
  * gateway closes the connection instead, it is busy or stopping, and the command tries again.
  *
  * A gateway serves only commands of its own ATTACH_PROTOCOL. Raise that once in each release that
- * changes a message or the memory file of a run. Three things never change, so that any two
- * releases from 0.4.0 on can recognise and stop each other: the start of the hello, the start of
- * the reply, and the request to retire (see control.c).
+ * changes a message or the memory file of a run. The start of the hello, up to `is_stop`, and the
+ * start of the reply never change. So two releases can recognise and stop each other.
  */
 #ifndef ATTACH_CONTROL_H
 #define ATTACH_CONTROL_H
@@ -24,7 +23,8 @@
 /* Commands create this file. A gateway has no socket until it exists. */
 #define ATTACH_FILE	   "attach"
 
-enum { ATTACH_PROTOCOL = 9 };
+enum { ATTACH_PROTOCOL = 10 };
+enum { ATTACH_RETIRE_PROTOCOL = 9 }; /* every ATTACH_RETIRE is sent with this one */
 enum { ATTACH_MS = 40000, ATTACH_VERSION_SIZE = 64, ATTACH_TEXT_SIZE = 1024 };
 enum { MCP_NAME_MAX = 64, MCP_PATTERNS_SIZE = 8192, ATTACH_ENVIRONMENT_SIZE = 32768 };
 
@@ -59,7 +59,7 @@ struct attach_server {
 
 struct attach_hello {
 	char version[ATTACH_VERSION_SIZE]; /* the release */
-	int protocol; /* filled in transit. Before protocol 9, a purpose below 6 was here */
+	int protocol;			   /* filled in transit */
 
 	enum attach_purpose purpose;
 	bool is_stop;	  /* ATTACH_RETIRE: approvals and the console do not count as use */
@@ -106,7 +106,7 @@ struct attach_reply {
 	char text[ATTACH_TEXT_SIZE];
 
 	/* In the reply to a hello */
-	int protocol; /* the gateway's; 0: release 0.3.0 or earlier */
+	int protocol; /* the gateway's */
 	char version[ATTACH_VERSION_SIZE];
 
 	/* Only if the protocol is this program's */

@@ -4,7 +4,7 @@
  * An idle background gateway is replaced if it is older than this program, or if it was started
  * with settings that the command cannot use. A command does that at most once, so two releases
  * never take turns at it. The new gateway starts only when the old one has released the store's
- * lock. An older gateway that stays is used only if it has this program's protocol.
+ * lock. An older gateway that stays is not used.
  */
 #include "attach/upgrade.h"
 
@@ -12,8 +12,6 @@
 #include "base/shell_word.h"
 #include "store/directory.h"
 
-#include <signal.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
 #include <unistd.h>
@@ -23,8 +21,6 @@ enum {
 	SETTLE_MS = 500,
 	REFUSE_MS = 3000, /* the same, when the command would otherwise fail */
 	LOOK_AGAIN_US = 80000,
-	REASON_SIZE = 768,
-	PROTOCOL_OF_0_4_0 = 2,
 };
 
 /* Also a refusal tells the gateway's protocol and release. False: there is no reply. */
@@ -99,52 +95,34 @@ static bool makes_way(struct upgrade *upgrade, int64_t patience_ms)
 static void refuse(const struct upgrade *upgrade, const struct attach_reply *gateway)
 {
 	struct attach_client *attach = upgrade->attach;
-	const char *release = gateway->protocol ? gateway->version : "0.3.0 or earlier";
 
 	if (attach_is_background(upgrade->directory))
 		attach_reply_set(
 			&attach->reply, ATTACH_MISCONFIGURED,
 			"a gateway of the older release %s is in use; end its runs and MCP "
 			"servers, then run `counterfoil stop --data %s`",
-			release, SHELL_WORD(attach->data));
+			gateway->version, SHELL_WORD(attach->data));
 	else
 		attach_reply_set(&attach->reply, ATTACH_MISCONFIGURED,
 				 "counterfoil serve in %s is of the older release %s; restart it "
 				 "with this one",
-				 attach->data, release);
-}
-
-static void announce(const struct attach_client *attach)
-{
-	char text[REASON_SIZE];
-
-	snprintf(text, sizeof(text),
-		 "the gateway in %s is from an older release and in use, so that release's rules "
-		 "and reports apply until its runs and MCP sessions have ended",
-		 attach->data);
-	attach->notify(text);
+				 attach->data, gateway->version);
 }
 
 /* With the turn, no other command replaces the gateway between these steps. */
 static bool attach_to_older(struct upgrade *upgrade, const struct attach_reply *gateway)
 {
 	struct attach_client *attach = upgrade->attach;
-	bool is_usable = gateway->protocol == ATTACH_PROTOCOL;
 
-	if (makes_way(upgrade, is_usable ? SETTLE_MS : REFUSE_MS))
+	if (makes_way(upgrade, attach->hello.purpose == ATTACH_PING ? SETTLE_MS : REFUSE_MS))
 		return false;
-	if (!is_usable && attach->hello.purpose == ATTACH_PING) {
+	if (attach->hello.purpose == ATTACH_PING) {
 		/* An operator's command goes on to the admin API, which every release has. */
 		attach->reply = (struct attach_reply){.status = ATTACH_OK};
 		attach->fd = -1;
-		return true;
-	}
-	if (!is_usable)
+	} else {
 		refuse(upgrade, gateway);
-	else if (!send_hello(upgrade))
-		return false;
-	else if (attach->reply.status == ATTACH_OK && attach->notify)
-		announce(attach);
+	}
 	return true;
 }
 
@@ -173,28 +151,9 @@ bool upgrade_try_attach(struct upgrade *upgrade)
 	return take_turn(upgrade) && !makes_way(upgrade, SETTLE_MS);
 }
 
-/* False: its process is not visible from here. Older gVisor names the caller as the peer. */
-static bool terminate(const struct upgrade *upgrade)
-{
-	const struct sockaddr_un address =
-		attach_socket_address(upgrade->directory, ATTACH_SOCKET_FILE);
-	struct attach_reply unused;
-	int fd = attach_call(&address, &(struct attach_hello){0}, NULL, &unused);
-	pid_t pid = attach_peer(fd).pid;
-
-	if (fd >= 0)
-		close(fd);
-	return pid > 0 && pid != getpid() && kill(pid, SIGTERM) == 0;
-}
-
 bool upgrade_ask_to_stop(struct upgrade *upgrade, struct attach_reply *out)
 {
 	if (upgrade->has_retired || !ask(upgrade, ATTACH_RETIRE, out) || out->status == ATTACH_OK)
 		return true;
-	if (!out->protocol || !attach_is_background(upgrade->directory))
-		return false;
-	/* It knows no is_stop, so a pending approval would keep it. It drains on SIGTERM. */
-	if (out->protocol == PROTOCOL_OF_0_4_0)
-		upgrade->has_retired = terminate(upgrade);
-	return true;
+	return out->protocol >= ATTACH_RETIRE_PROTOCOL && attach_is_background(upgrade->directory);
 }

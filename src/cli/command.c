@@ -13,7 +13,9 @@
 #include "cli/aliases.h"
 #include "cli/suggest.h"
 #include "config/settings/values.h"
+#include "config/version.h"
 #include "core/command/timestamp.h"
+#include "core/name_words.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -112,15 +114,21 @@ const struct command *command_find(const struct command *root, size_t count,
 	return command;
 }
 
-static int no_such_option(const struct command *command, const char *word, int count,
-			  char *const *words)
+static int no_such_option(const struct command *command, const char *word)
 {
 	struct suggestion suggestion;
 	char name[64];
 
 	snprintf(name, sizeof(name), "%.*s", (int)strcspn(word, "="), word);
-	if (command->refuse_option && command->refuse_option(name, count, words) != EXIT_DONE)
+	if (command->removed_options &&
+	    name_is_exactly_among(str_from(name), command->removed_options)) {
+		if (command->replacement)
+			command_message("%s was removed; use counterfoil %s (" UPGRADE_GUIDE ")",
+					name, command->replacement);
+		else
+			command_message("%s was removed; see " UPGRADE_GUIDE, name);
 		return EXIT_USAGE;
+	}
 	suggest_begin(&suggestion, name);
 	for (size_t i = 0; i < command->option_count; i++)
 		suggest_offer(&suggestion, command->options[i].name);
@@ -232,7 +240,7 @@ static int read_option(struct command_call *call, int count, char *const *words,
 	if (alias_is_operand(command->name, name_of(word)) && (value || *at + 1 < count))
 		return read_operand(call, value ? value : words[++*at]);
 	if (i == command->option_count)
-		return no_such_option(command, word, count, words);
+		return no_such_option(command, word);
 	if (!option->value)
 		return value ? command_misused(command, "%s takes no value", option->name)
 			     : keep_value(call, i, "");
@@ -354,7 +362,7 @@ static int run_group(const struct command *group, int count, char *const *words)
 		return EXIT_DONE;
 	}
 	if (words[0][0] == '-')
-		return no_such_option(group, words[0], count, words);
+		return no_such_option(group, words[0]);
 	no_such_command(group, words[0]);
 	return EXIT_USAGE;
 }
@@ -499,6 +507,12 @@ void command_message(const char *format, ...)
 	va_start(arguments, format);
 	print_message(format, arguments);
 	va_end(arguments);
+}
+
+int command_needs_config(const char *subject)
+{
+	command_message("%s needs --config; write a file with counterfoil init", subject);
+	return EXIT_USAGE;
 }
 
 void command_notify(const char *text)

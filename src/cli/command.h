@@ -88,9 +88,12 @@ struct command {
 	/* Returns the exit status. NULL: it only has commands of its own; beside such, it runs
 	 * where the first word is none of theirs. */
 	int (*run)(const struct command_call *call);
-	/* For an unknown option among `words`; or NULL. EXIT_DONE: it gets the usual message. */
-	int (*refuse_option)(const char *name, int count, char *const *words);
+	const char *removed_options; /* of earlier releases, separated by spaces; or NULL */
+	const char *replacement;     /* the command that replaces them; or NULL */
 };
+
+/* Says that this option or command needs a file that declares writes. Returns EXIT_USAGE. */
+int command_needs_config(const char *subject);
 
 /* Understand `words` (those after the command's own) and run it. Returns the exit status. */
 int command_run(const struct command *command, int count, char *const *words);
@@ -188,7 +191,6 @@ extern const struct command command_config;
 extern const struct command command_config_accept;   /* of config */
 extern const struct command command_config_profiles; /* of config */
 extern const struct command command_config_import;
-extern const struct command command_config_upgrade;
 extern const struct command command_key;
 extern const struct command command_secret;
 extern const struct command command_audit;

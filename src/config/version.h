@@ -4,6 +4,12 @@
 
 #include <stddef.h>
 
+#define UPGRADE_GUIDE "docs/guide/upgrade.md"
+
+/* The options that declared writes without a file. */
+#define VERSION_1_OPTIONS                                                                          \
+	"--only --once --guard --exact --repeatable --idempotent --repeat-window --read --observe"
+
 /* The file that a run names. It also applies to the run's MCP servers that it lists. */
 #define RUN_CONFIG_VARIABLE "COUNTERFOIL_RUN_CONFIG"
 
@@ -11,8 +17,8 @@
 #define SETTINGS_BUILT_IN_SERVE                                                                    \
 	"version: 2\nundeclared: keyed\nclient_mode: auto\naccounts: {from: credential}\n"
 
-/* What to do instead of using this setting or option. NULL: it still exists. */
-const char *version_replacement(const char *name);
+/* Whether only version 1 had the setting with this dotted name. */
+bool version_has_removed(const char *name);
 
 /*
  * Whether the file has `version: 2` and, unless `server` is NULL, lists that MCP server. The file

@@ -6,7 +6,6 @@
  */
 #include "base/err.h"
 #include "config/settings.h"
-#include "config/upgrade/upgrade.h"
 
 enum { JSON_MAX = 1 << 20 };
 
@@ -136,25 +135,6 @@ static void parse(struct str text, const struct settings_override *overrides)
 	settings_report_fini(&report);
 }
 
-/* An upgrade either succeeds or says why it did not. */
-static void upgrade(struct str text)
-{
-	struct config_upgrade it = {.name = "fuzz.yaml"};
-	struct settings_report report;
-	int r;
-
-	settings_report_init(&report);
-	buf_init(&it.text, SETTINGS_FILE_MAX);
-	buf_init(&it.changes, SETTINGS_FILE_MAX);
-	buf_init(&it.questions, SETTINGS_FILE_MAX);
-	r = config_upgrade(text, &it, &report);
-	require(r >= 0 && (r == 0) == (report.count == 0));
-	buf_fini(&it.text);
-	buf_fini(&it.changes);
-	buf_fini(&it.questions);
-	settings_report_fini(&report);
-}
-
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 {
 	static const struct settings_override options = {
@@ -163,6 +143,5 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 
 	parse(text, NULL);
 	parse(text, &options);
-	upgrade(text);
 	return 0;
 }

@@ -8,7 +8,7 @@ def test_giteas_own_document(start_gateway, tmp_path):
         document = gitea.request('GET', '/swagger.v1.json', {}, None)
         writes = sum(method in ('post', 'put', 'patch', 'delete')
                      for item in document.json()['paths'].values() for method in item)
-        imported = run_import(tmp_path, document.body.decode(), '--version', '2',
+        imported = run_import(tmp_path, document.body.decode(),
                               '--protect', 'op:issueCreateIssue by title')
         assert f'declared 1 of {writes} write operations' in imported.stderr
         gateway = start_gateway(imported.stdout.replace('127.0.0.1:9000', f'127.0.0.1:{gitea.port}'))

@@ -1,11 +1,7 @@
 """The Debian package."""
-import os
 import pathlib
 import re
-import subprocess
 import sys
-
-import pytest
 
 from commands import AS_ROOT, run
 from harness.gate import BINARY, ROOT
@@ -48,10 +44,10 @@ def test_commands_find_the_services_gateway(gate, tmp_path):
         run(*AS_ROOT, 'mv', f'{config}.packaged', config)
 
 
-def test_upgrade_stops_until_the_file_has_version_2(installed, package, tmp_path):
+def test_upgrade_keeps_the_file(installed, package, tmp_path):
     # Up to 0.7.0 the file was a conffile, which dpkg replaces if it is unedited.
     config = pathlib.Path('/etc/counterfoil/gate.yaml')
-    released = 'upstreams: {default: {url: "http://127.0.0.1:9000"}}\n'
+    released = 'version: 2\nupstreams: {default: {url: "http://127.0.0.1:9000"}}\n'
     control = 'Package: counterfoil\nVersion: 0.7.0\nArchitecture: all\nMaintainer: test\nDescription: test\n'
     for name, text in {'DEBIAN/control': control, 'DEBIAN/conffiles': f'{config}\n', f'.{config}': released}.items():
         (tmp_path / 'old' / name).parent.mkdir(mode=0o755, parents=True, exist_ok=True)
@@ -61,34 +57,12 @@ def test_upgrade_stops_until_the_file_has_version_2(installed, package, tmp_path
     try:
         assert not config.parent.exists()
         run(*AS_ROOT, 'dpkg', '--install', tmp_path / 'old.deb')
-        refused = subprocess.run([*AS_ROOT, 'dpkg', '--install', package], capture_output=True, text=True)
-        assert refused.returncode and 'config upgrade' in refused.stderr
-        assert run('dpkg-query', '--show', '--showformat=${Version} ${db:Status-Status}', 'counterfoil') == \
-            '0.7.0 installed'
-        run(*AS_ROOT, 'sed', '--in-place', '1i version: 2', config)
         run(*AS_ROOT, 'dpkg', '--install', package)
-        assert config.read_text() == 'version: 2\n' + released
+        assert config.read_text() == released
     finally:
         run(*AS_ROOT, 'dpkg', '--purge', 'counterfoil')
         run(*AS_ROOT, 'dpkg', '--install', package)
     assert '\nversion: 2\n' in config.read_text()
-
-
-@pytest.mark.parametrize('text, is_accepted', [
-    ('version: 2\n', True), ('data: x\r\nversion: 2\r\n', True), ('---\nversion:  2  # since May\n', True),
-    ('\ufeffversion: 2', True), ('{"data": "x", "version": 2}', True), ('{\n  "version": 2,\n  "data": "x"\n}', True),
-    ('  data: x\n  version: 2\n', True), (None, True),
-    ('data: x\n', False), ('version: 1\n', False), ('version: 20\n', False), ('# version: 2\ndata: x\n', False),
-    ('upstreams:\n  default:\n    headers:\n      version: 2\n', False),
-    ('actions: {deploy: {lock: {on: [id], version: 2}}}\n', False), ('{"actions": {"version": 2}}', False)])
-def test_preinst_finds_the_version(tmp_path, text, is_accepted):
-    config = tmp_path / 'etc/counterfoil/gate.yaml'
-    config.parent.mkdir(parents=True)
-    if text is not None:
-        config.write_text(text)
-    done = subprocess.run(['sh', ROOT / 'packaging/debian/preinst', 'upgrade', '0.10.0'], capture_output=True,
-                          env=os.environ | {'DPKG_ROOT': str(tmp_path)})
-    assert (done.returncode == 0) == is_accepted, done
 
 
 def test_the_service_user_owns_private_data(installed):

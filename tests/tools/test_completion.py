@@ -39,7 +39,7 @@ class Completion(unittest.TestCase):
     def test_sub_commands_and_their_options(self):
         self.assertEqual(complete('op', ''), ['list', 'show', 'explain', 'probe', 'cancel', 'send', 'dismiss',
                                               'resolve', 'repeat', 'erase', 'reference', 'locks', 'release', 'runs'])
-        self.assertEqual(complete('config', ''), ['check', 'upgrade', 'accept', 'example', 'profiles', 'schema',
+        self.assertEqual(complete('config', ''), ['check', 'accept', 'example', 'profiles', 'schema',
                                                   'import-openapi'])
         self.assertEqual(complete('op', 'resolve', 'op_1', '--h'), ['--help', '--happened'])
         self.assertEqual(complete('help', ''), COMMANDS)
@@ -64,7 +64,6 @@ class Completion(unittest.TestCase):
         self.assertEqual(complete('serve', '--listen', '127.0.0.1', ':', '80', '--ad'), ['--admin'])
 
     def test_values(self):
-        self.assertEqual(complete('config', 'example', '--version', ''), ['2'])
         self.assertEqual(complete('op', 'list', '--state', 'u'), ['unknown'])
         self.assertEqual(complete('serve', '--store', ''), ['sqlite'])
         self.assertEqual(complete('op', 'resolve', '--why', ''), [])

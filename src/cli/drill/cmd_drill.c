@@ -8,12 +8,12 @@
 #include "cli/command.h"
 #include "cli/drill/command_drill.h"
 #include "cli/local_gateway.h"
-#include "cli/serve/old_commands.h"
 #include "cli/serve/run_options.h"
 #include "cli/suggest.h"
 
 #include "base/env.h"
 #include "base/line_wrap.h"
+#include "config/version.h"
 #include "drill/cases/case.h"
 #include "drill/drill.h"
 #include "drill/report/report.h"
@@ -322,7 +322,7 @@ static int check_line(const struct command_call *call)
 		return command_misused(call->command, "scenarios, --target, --kill and --start "
 						      "cannot be used with a command");
 	if (call->program)
-		return has_config ? EXIT_DONE : old_command_refuse(call, "a command's drill");
+		return has_config ? EXIT_DONE : command_needs_config("a command's drill");
 	if (option_of_command(call))
 		return command_misused(call->command,
 				       "%s needs a command to drill; give it after --",
@@ -421,5 +421,5 @@ const struct command command_drill = {
 	.takes_program = true,
 	.commands = drill_commands,
 	.run = run,
-	.refuse_option = old_option_refuse,
+	.removed_options = VERSION_1_OPTIONS " --gate",
 };

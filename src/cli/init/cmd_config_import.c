@@ -3,15 +3,13 @@
 #include "cli/local_gateway.h"
 
 #include "cli/init/init_rule.h"
-#include "cli/serve/version_options.h"
 #include "config/openapi/import.h"
 #include "config/settings/values.h"
 #include "core/text.h"
 
-enum { IMPORT_VERSION, IMPORT_PROTECT, IMPORT_TAG, IMPORT_PATH };
+enum { IMPORT_PROTECT, IMPORT_TAG, IMPORT_PATH };
 
 static const struct command_option import_options[] = {
-	{"--version", "N", VERSION_OPTION_HELP},
 	{"--protect", "RULE", "declare these writes; may be repeated", .is_list = true},
 	{"--tag", "TAG", "import only operations with this tag; may be repeated", .is_list = true},
 	{"--path", "PATH",
@@ -124,7 +122,7 @@ static int run_import(const struct command_call *call)
 	struct import_rule rules[COMMAND_VALUES_MAX];
 	const char *texts[COMMAND_VALUES_MAX];
 	size_t count = list_values(call, IMPORT_PROTECT, texts);
-	bool is_valid = version_option_check(call) == EXIT_DONE;
+	bool is_valid = true;
 	int status;
 	struct arena mem;
 
@@ -156,4 +154,5 @@ const struct command command_config_import = {
 	.operands_min = 1,
 	.operands_max = 1,
 	.run = run_import,
+	.removed_options = "--version",
 };

@@ -5,9 +5,9 @@
 #include "cli/init/init_choices.h"
 #include "cli/init/init_output.h"
 #include "cli/local_gateway.h"
-#include "cli/serve/old_commands.h"
 #include "config/profiles.h"
 #include "config/settings/values.h"
+#include "config/version.h"
 
 #include <libgen.h>
 #include <stdlib.h>
@@ -331,8 +331,13 @@ static int discover(const struct command_call *call, const char *file, const cha
 	if (!read_options(call, &drill, &choices) || !read_answers(call, &choices) ||
 	    !read_max_wait(call, &choices))
 		return EXIT_USAGE;
-	if (!call->options[OPTION_PROTECT] && !choices.all.may_ask)
-		return old_init_refuse(call);
+	if (!call->options[OPTION_PROTECT] && !choices.all.may_ask) {
+		command_message("without a terminal, init needs --protect; nothing was run");
+		fputs("Name each write that must not repeat, as in --protect 'POST /PATH by "
+		      "FIELD'.\n",
+		      stderr);
+		return EXIT_USAGE;
+	}
 	if (!getenv("HOME"))
 		return command_misused(call->command, INIT_OUTPUT_NEEDS_HOME);
 	choices.all.notes = (struct init_notes){mem, .is_collecting = line_columns(stdout) > 0};
@@ -431,5 +436,5 @@ const struct command command_init = {
 	.sections = sections,
 	.takes_program = true,
 	.run = run,
-	.refuse_option = old_option_refuse,
+	.removed_options = VERSION_1_OPTIONS,
 };

@@ -81,24 +81,6 @@ static const struct command_option options[] = {
 
 #define MCP_INIT "run `counterfoil mcp init` to write one"
 
-static int refuse_option(const char *name, int count, char *const *words)
-{
-	if (!version_replacement(name))
-		return EXIT_DONE;
-	command_message("%s was removed; %s\nWithout a file for --config, " MCP_INIT ".", name,
-			version_replacement(name));
-	return EXIT_USAGE;
-}
-
-static int refuse_option_to_host(const char *name, int count, char *const *words)
-{
-	struct mcp_messages held = mcp_messages_hold();
-	int status = refuse_option(name, count, words);
-
-	mcp_messages_release(held, status == EXIT_USAGE);
-	return status;
-}
-
 /* The command line may hold secrets, so only its digest leaves this process. */
 static void name_by_digest(char *const *command, char *out)
 {
@@ -523,7 +505,7 @@ static const struct command command_mcp_tools = {
 	.sections = sections,
 	.takes_program = true,
 	.run = run_tools,
-	.refuse_option = refuse_option,
+	.removed_options = VERSION_1_OPTIONS,
 };
 
 static const struct command *const commands[] = {
@@ -549,5 +531,6 @@ const struct command command_mcp = {
 	.takes_program = true,
 	.commands = commands,
 	.run = run,
-	.refuse_option = refuse_option_to_host,
+	.removed_options = VERSION_1_OPTIONS,
+	.replacement = "mcp init",
 };

@@ -82,14 +82,7 @@ struct installer {
 static bool has_node(void)
 {
 	// NOLINTNEXTLINE(bugprone-command-processor): the command is a constant
-	FILE *node = popen("node --version 2>/dev/null </dev/null", "re");
-	char version[MCP_VERSION_SIZE];
-	bool is_recent = node && fgets(version, sizeof(version), node) &&
-			 strverscmp(version, "v" MCP_REMOTE_NODE) >= 0;
-
-	if (node)
-		pclose(node);
-	return is_recent;
+	return system("node --version >/dev/null 2>&1 </dev/null") == 0;
 }
 
 static const char *keeps_remote(void *owner, const struct rewrite_entry *entry)
@@ -112,7 +105,7 @@ static const char *keeps_remote(void *owner, const struct rewrite_entry *entry)
 		return HOST_FILE_TRACKED;
 	installer->has_node = installer->has_node || has_node();
 	if (!installer->has_node)
-		return "install Node.js " MCP_REMOTE_NODE " or later to convert it";
+		return "install Node.js to convert it";
 	return NULL;
 }
 
@@ -514,9 +507,8 @@ const struct command command_mcp_install = {
 		"The last lines count a server as protected only if a rule applies to it.\n\n"
 		"An entry with a url is converted to run " MCP_REMOTE_PACKAGE
 		" if --config has an\n"
-		"action and no upstream for it. That needs Node.js " MCP_REMOTE_NODE
-		" or later, and a\n"
-		"file that git tracks must be named.\n",
+		"action and no upstream for it. That needs Node.js, and a file that git tracks\n"
+		"must be named.\n",
 	.options = options,
 	.option_count = sizeof(options) / sizeof(options[0]),
 	.operands_max = COMMAND_OPERANDS_MAX,

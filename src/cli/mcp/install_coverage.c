@@ -4,11 +4,10 @@
 #include "cli/mcp/host_entries.h"
 #include "config/mcp.h"
 #include "config/version.h"
+#include "core/name_words.h"
 #include "mcp/install/document.h"
 
 #include <stdlib.h>
-
-enum { OPTION_SIZE = 32 };
 
 /* Whether the entry will have --profile or --host. */
 static bool has_host_option(const struct rewrite *rewrite, const struct rewrite_entry *entry,
@@ -42,13 +41,10 @@ static bool has_rule(const struct settings *settings, const struct rewrite *rewr
 /* Only the user can have added one. */
 static bool has_removed_option(const struct rewrite_entry *entry)
 {
-	char name[OPTION_SIZE];
-
 	for (const struct document_node *item = entry->options; item != entry->options_end;
 	     item = item->next) {
-		snprintf(name, sizeof(name), "%.*s",
-			 STR_ARG(str_cut(item->text, str_find(item->text, '='))));
-		if (name[0] == '-' && version_replacement(name))
+		if (name_is_exactly_among(str_cut(item->text, str_find(item->text, '=')),
+					  VERSION_1_OPTIONS))
 			return true;
 	}
 	return false;

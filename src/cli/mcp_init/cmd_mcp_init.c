@@ -210,9 +210,8 @@ const struct command command_mcp_init = {
 		"A PROFILE is [SERVER/]NAME[=HOST]. Without SERVER, it applies to the local\n"
 		"entries whose name or command contains NAME. Without HOST, the entry gives it.\n\n"
 		"A remote server is reached only if you pick it, or a rule names it in full. That\n"
-		"runs the package " MCP_REMOTE_PACKAGE " and needs Node.js " MCP_REMOTE_NODE
-		". A sign-in needs\n"
-		"a terminal.\n\n"
+		"runs the package " MCP_REMOTE_PACKAGE " and needs Node.js. A sign-in needs a\n"
+		"terminal.\n\n"
 		"The file has no secret. An existing file is never overwritten: if a server\n"
 		"already uses one, the actions to add there are printed.\n\n"
 		"Exit status: 0 the file was written, 1 it was not or its installation failed,\n"

@@ -169,8 +169,7 @@ static struct str explain_bridge(struct str why, struct str *log)
 				    "see \"Remote servers\" in docs/guide/mcp.md");
 	} else if (str_contains(*log, STR("cannot run npx"))) {
 		*log = STR("");
-		why = STR("mcp-remote needs Node.js " MCP_REMOTE_NODE
-			  ", but npx was not found; install it");
+		why = STR("mcp-remote needs Node.js, but npx was not found; install it");
 	}
 	return why;
 }

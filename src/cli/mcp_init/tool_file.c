@@ -194,7 +194,7 @@ static void print_additions(struct draft *draft, const struct found_server *serv
 			   server->name.at,
 			   STR_ARG(server_settings(server, &draft->found->editor.mem)));
 	if (!old && !file_is_version_2(file, NULL))
-		puts("That file needs version 2 first; see counterfoil config upgrade.");
+		puts("That file needs version 2 first; see " UPGRADE_GUIDE ".");
 	if (!server->offer.is_chosen && (!old || !settings_mcp_server(old, server->name)))
 		printf("Also add `%s: {}` under `mcp_servers`.\n", server->name.at);
 	if (draft->has_approval && (!old || old->tokens.max_wait_ms > MAX_WAIT_SECONDS * 1000LL))

@@ -3,7 +3,6 @@
  */
 #include "cli/command.h"
 #include "cli/local_gateway.h"
-#include "cli/serve/version_options.h"
 #include "config/report.h"
 #include "config/settings.h"
 #include "config/version.h"
@@ -12,7 +11,7 @@
 #include <limits.h>
 
 enum { CHECK_JSON, CHECK_PROFILE };
-enum { EXAMPLE_VERSION, EXAMPLE_STARTER };
+enum { EXAMPLE_STARTER };
 enum { REPORT_JSON_MAX = 4 * 1024 * 1024 };
 
 static const struct command_option check_options[] = {
@@ -204,14 +203,11 @@ static const char starter[] =
 	"#   payments: {route: POST /v1/payments, unique: {by: [invoice_id]}}\n";
 
 static const struct command_option example_options[] = {
-	{"--version", "N", VERSION_OPTION_HELP},
 	{"--starter", NULL, "print a short configuration to start from"},
 };
 
 static int run_example(const struct command_call *call)
 {
-	if (version_option_check(call) != EXIT_DONE)
-		return EXIT_USAGE;
 	if (call->options[EXAMPLE_STARTER])
 		printf(starter, local_printed_data());
 	else
@@ -228,6 +224,7 @@ static const struct command command_example = {
 	.options = example_options,
 	.option_count = sizeof(example_options) / sizeof(example_options[0]),
 	.run = run_example,
+	.removed_options = "--version",
 };
 
 static int run_schema(const struct command_call *call)
@@ -246,11 +243,13 @@ static const struct command command_schema_of_config = {
 	.run = run_schema,
 };
 
-static const struct command *const config_commands[] = {
-	&command_check,		  &command_config_upgrade,
-	&command_config_accept,	  &command_example,
-	&command_config_profiles, &command_schema_of_config,
-	&command_config_import,	  NULL};
+static const struct command *const config_commands[] = {&command_check,
+							&command_config_accept,
+							&command_example,
+							&command_config_profiles,
+							&command_schema_of_config,
+							&command_config_import,
+							NULL};
 
 const struct command command_config = {
 	.name = "config",

@@ -4,7 +4,6 @@
 #include "base/ca_roots.h"
 #include "cli/local_gateway.h"
 #include "cli/serve/mcp_config.h"
-#include "cli/serve/old_commands.h"
 #include "cli/serve/run_file.h"
 #include "cli/serve/run_finish.h"
 #include "cli/serve/run_gateway.h"
@@ -79,8 +78,7 @@ int supervision_read(struct supervision *run, const struct command_call *call)
 	int status;
 
 	if (getenv("COUNTERFOIL_TASK_SECRET")) {
-		command_message("COUNTERFOIL_TASK_SECRET was removed; unset it, and share keys "
-				"between machines with `run --gateway`");
+		command_message("COUNTERFOIL_TASK_SECRET was removed; see " UPGRADE_GUIDE);
 		return EXIT_USAGE;
 	}
 	environment_leave_ended_runs();
@@ -332,5 +330,6 @@ const struct command command_run_agent = {
 	.option_count = sizeof(options) / sizeof(options[0]),
 	.takes_program = true,
 	.run = run,
-	.refuse_option = old_option_refuse,
+	.removed_options = VERSION_1_OPTIONS,
+	.replacement = "init",
 };

@@ -136,44 +136,17 @@ static int serve(struct gate *gate, struct admin *admin, struct central *proxy, 
 	return 0;
 }
 
-/* Up to release 0.7.0, a data socket could have the name "proxy". Returns a problem or NULL. */
-static const char *take_sockets(const char *file, struct settings_override *overrides)
+/* Returns a problem or NULL. */
+static const char *take_sockets(struct settings_override *overrides)
 {
 	const char *data = NULL, *proxy = NULL;
 	const char *problem = activation_take(&data, &overrides->admin, &proxy);
 
 	if (data)
 		overrides->listen = data;
-	if (proxy && (data || overrides->proxy || (file && file_has_setting(file, "proxy"))))
+	if (proxy)
 		overrides->proxy = proxy;
-	else if (proxy)
-		overrides->listen = proxy;
 	return problem;
-}
-
-static void print_setting(const char *name, const char *value)
-{
-	struct json_writer writer;
-	struct buf quoted;
-
-	buf_init(&quoted, SETTINGS_FILE_MAX);
-	json_writer_init(&writer, &quoted);
-	json_text(&writer, value);
-	fprintf(stderr, "    %s: %.*s\n", name, STR_ARG(buf_str(&quoted)));
-	buf_fini(&quoted);
-}
-
-/* Earlier releases also protected a profile's writes without a key, which no default does now. */
-static int refuse_profile(const struct settings_override *overrides)
-{
-	command_message("--profile needs --config. This is the nearest file; add an action with "
-			"`unique` for each write that has no idempotency key and must not repeat:");
-	fputs(SETTINGS_BUILT_IN_SERVE "upstreams:\n  default:\n", stderr);
-	print_setting("profile", overrides->profile);
-	if (overrides->upstream)
-		print_setting("url", overrides->upstream);
-	activation_notify_refused();
-	return EXIT_USAGE;
 }
 
 static int run(const struct command_call *call)
@@ -189,10 +162,12 @@ static int run(const struct command_call *call)
 		.hides_link = call->options[OPTION_NO_LINK] != NULL,
 		.is_background = call->options[OPTION_BACKGROUND] != NULL,
 	};
-	const char *problem = take_sockets(call->options[OPTION_CONFIG], &overrides);
+	const char *problem = take_sockets(&overrides);
 
-	if (overrides.profile && !call->options[OPTION_CONFIG])
-		return refuse_profile(&overrides);
+	if (overrides.profile && !call->options[OPTION_CONFIG]) {
+		activation_notify_refused();
+		return command_misused(call->command, "--profile needs --config");
+	}
 	if (!overrides.data && !call->options[OPTION_CONFIG])
 		overrides.data = local_named_directory();
 	/* In a log, the notice would be the only line that is not JSON. */

@@ -214,13 +214,7 @@ static int check_last_file(const char *data, const struct attach_hello *last)
 	char old[PATH_MAX];
 
 	if (attach_remembers_old_file(data, old)) {
-		command_message("%s protected this command until now; %spass it with --config, or "
-				"delete %s/" ATTACH_FILE " to go without it",
-				old,
-				file_is_version_2(old, NULL)
-					? ""
-					: "convert it with `counterfoil config upgrade FILE` and ",
-				data);
+		command_message("%s protected this command until now; see " UPGRADE_GUIDE, old);
 		return EXIT_USAGE;
 	}
 	if (last->config[0])

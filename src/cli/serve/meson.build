@@ -8,7 +8,6 @@ cli_sources += files(
   'cmd_config.c',
   'cmd_config_accept.c',
   'cmd_config_profiles.c',
-  'cmd_config_upgrade.c',
   'cmd_demo.c',
   'cmd_run.c',
   'cmd_sandbox.c',
@@ -17,12 +16,10 @@ cli_sources += files(
   'container.c',
   'live_report.c',
   'mcp_config.c',
-  'old_commands.c',
   'run_coverage.c',
   'run_file.c',
   'run_finish.c',
   'run_gateway.c',
   'run_summary.c',
   'run_targets.c',
-  'run_task.c',
-  'version_options.c')
+  'run_task.c')

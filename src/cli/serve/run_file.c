@@ -8,7 +8,6 @@
 
 #include "attach/remembered.h"
 #include "cli/local_gateway.h"
-#include "cli/serve/old_commands.h"
 #include "config/version.h"
 
 #include <stdlib.h>
@@ -39,13 +38,13 @@ static int check_options(const struct command_call *call)
 	bool has_profile = command_value(call, "--profile");
 
 	if (command_value(call, "--task"))
-		return old_command_refuse(call, "--task");
+		return command_needs_config("--task");
 	if (has_profile && getenv(RUN_CONFIG_VARIABLE)) {
 		command_message("--profile would replace the rules of the enclosing run; add the "
 				"profile to that run, or give this one --config");
 		return EXIT_USAGE;
 	}
-	return !has_profile && command_value(call, "--host") ? old_command_refuse(call, "--host")
+	return !has_profile && command_value(call, "--host") ? command_needs_config("--host")
 							     : EXIT_DONE;
 }
 

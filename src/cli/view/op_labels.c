@@ -12,7 +12,6 @@ static struct str key_values(const struct json_value *operation, struct arena *m
 	return op_joined_text(op_member(op_member(operation, "summary"), "business_key"), ",", mem);
 }
 
-/* Scripts read the columns of version 1's writes, so those stay as they were released. */
 static bool is_version_2_key(const struct json_value *operation)
 {
 	return op_member(operation, "unique_per") != NULL;
@@ -61,8 +60,6 @@ struct str op_business_key(const struct json_value *operation, struct arena *mem
 {
 	struct str values = key_values(operation, mem);
 
-	if (!is_version_2_key(operation))
-		return op_is(operation, "state", "unknown") ? values : STR("");
 	return values.len ? values : whole_key(operation, arguments_text(operation, mem), mem);
 }
 

@@ -127,7 +127,7 @@ static int read_own_file(const struct merge *merge, const struct node *name, str
 /* A profile from an earlier release may have retired settings, which are skipped. */
 static bool is_setting(const char *name)
 {
-	return setting_find(str_from(name)) || version_replacement(name);
+	return setting_find(str_from(name)) || version_has_removed(name);
 }
 
 static bool is_upstream_setting(struct str name)

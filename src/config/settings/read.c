@@ -10,7 +10,6 @@
 #include "base/err.h"
 #include "config/access.h"
 #include "config/settings/values.h"
-#include "config/settings/version.h"
 #include "core/secret.h"
 
 #include <sched.h>
@@ -295,8 +294,6 @@ static void read_choice(struct reading *reading, const struct setting *setting, 
 			return;
 		}
 	}
-	if (version_refuses_value(reading, setting, node))
-		return;
 	list_choices(setting, mend);
 	value_report(reading, setting, node->place, mend, "is `%s`, which is not an allowed value",
 		     quote(shown, node->text));

@@ -1,5 +1,5 @@
 /*
- * Refuses the files, settings and options of earlier releases.
+ * Refuses the files and settings of earlier releases.
  *
  * Each is an error, because ignoring it would leave its author relying on protection that does not
  * exist.
@@ -10,51 +10,26 @@
 
 #include <stdlib.h>
 
-#define USE_UNIQUE "give the write's action `unique: {by: [FIELD]}` or `unique: {per: task}`"
-#define USE_FOR	   "set how long a business key lasts with the action's unique.for"
-#define USE_UNDECLARED                                                                             \
-	"leave such writes to `undeclared: record`, which sends each of them, or declare a route " \
-	"with `natural: true`"
-#define USE_ACTIONS                                                                                \
-	"declare each write as an action, which requires an idempotency key unless it has "        \
-	"`unique`, and set `undeclared` for the others"
+#define CONVERT "a new file only needs that line; for an old one, see " UPGRADE_GUIDE
 
-/* Settings and options. With a `value`, the setting's other values remain. */
-static const struct {
-	const char *name, *replacement, *value;
-} retired[] = {
-	{"accounts.from", "remove it, and set same_user: true on the upstream", "project"},
-	{"undeclared",
-	 "use keyed, which protects writes with an idempotency key, or record, pass or deny",
-	 "protect"},
-	{"protect", USE_ACTIONS},
-	{"tokens.required", USE_ACTIONS},
-	{"without_token", USE_ACTIONS},
-	{"repeat_window", USE_FOR},
-	{"mcp.without_token", USE_ACTIONS},
-	{"mcp.repeat_window", USE_FOR},
-	{"mcp.confirm_with", USE_UNIQUE},
-	{"mcp.call_ids", USE_UNIQUE},
-	{UPSTREAM_PREFIX "without_token", USE_ACTIONS},
-	{UPSTREAM_PREFIX "edits", USE_UNDECLARED},
-	{ACTION_PREFIX "without_token", USE_UNIQUE},
-	{ACTION_PREFIX "repeat_window", USE_FOR},
-	{ACTION_PREFIX "repeatable", USE_UNDECLARED},
-	{ACTION_PREFIX "assume_natural", "use natural: true, or list the route in reads"},
-	{SERVER_PREFIX "guard", USE_UNIQUE},
-	{SERVER_PREFIX "repeatable", USE_UNDECLARED},
-	{SERVER_PREFIX "idempotent", USE_UNDECLARED},
-	{SERVER_PREFIX "repeat_window", USE_FOR},
-	{"--only", USE_UNIQUE},
-	{"--once", USE_UNIQUE},
-	{"--guard", USE_UNIQUE},
-	{"--exact", USE_UNIQUE},
-	{"--repeatable", USE_UNDECLARED},
-	{"--idempotent", USE_UNDECLARED},
-	{"--repeat-window", USE_FOR},
-	{"--read", "list routes in `reads`, and tools in mcp_servers.NAME.read"},
-	{"--observe", "use `undeclared: record`, which reports writes without stopping them"},
-};
+static const char *const removed_settings[] = {"protect",
+					       "tokens.required",
+					       "without_token",
+					       "repeat_window",
+					       "mcp.without_token",
+					       "mcp.repeat_window",
+					       "mcp.confirm_with",
+					       "mcp.call_ids",
+					       UPSTREAM_PREFIX "without_token",
+					       UPSTREAM_PREFIX "edits",
+					       ACTION_PREFIX "without_token",
+					       ACTION_PREFIX "repeat_window",
+					       ACTION_PREFIX "repeatable",
+					       ACTION_PREFIX "assume_natural",
+					       SERVER_PREFIX "guard",
+					       SERVER_PREFIX "repeatable",
+					       SERVER_PREFIX "idempotent",
+					       SERVER_PREFIX "repeat_window"};
 
 bool version_is_supported(const struct node *root, struct settings_report *report)
 {
@@ -67,18 +42,9 @@ bool version_is_supported(const struct node *root, struct settings_report *repor
 		report_add(report, root->place,
 			   "`counterfoil config example --starter` prints one to start from",
 			   "the file has no settings");
-	else if (!node)
-		report_add(
-			report, root->place,
-			"convert a file from an earlier release with `counterfoil config upgrade "
-			"FILE`; a new file only needs that line",
-			"the file lacks `version: 2`");
-	else if (str_equal(node->text, STR("1")))
-		report_add(
-			report, node->place,
-			"convert the file with `counterfoil config upgrade FILE`; a new file only "
-			"needs `version: 2`",
-			"version 1 is no longer supported");
+	else if (!node || str_equal(node->text, STR("1")))
+		report_add(report, (node ? node : root)->place, CONVERT,
+			   "the file lacks `version: 2`");
 	else
 		report_add(report, node->place,
 			   "write `version: 2`, without a variable; a later version needs a newer "
@@ -87,39 +53,23 @@ bool version_is_supported(const struct node *root, struct settings_report *repor
 	return false;
 }
 
-const char *version_replacement(const char *name)
+bool version_has_removed(const char *name)
 {
-	for (size_t i = 0; i < sizeof(retired) / sizeof(retired[0]); i++) {
-		if (!retired[i].value && strcmp(name, retired[i].name) == 0)
-			return retired[i].replacement;
-	}
-	return NULL;
-}
-
-bool version_refuses_value(struct reading *reading, const struct setting *setting,
-			   const struct node *node)
-{
-	for (size_t i = 0; i < sizeof(retired) / sizeof(retired[0]); i++) {
-		if (!retired[i].value || strcmp(setting->name, retired[i].name) != 0 ||
-		    !str_equal(node->text, str_from(retired[i].value)))
-			continue;
-		report_add(reading->report, node->place, retired[i].replacement,
-			   "%s: %s does not exist in version 2", retired[i].name, retired[i].value);
-		return true;
+	for (size_t i = 0; i < sizeof(removed_settings) / sizeof(removed_settings[0]); i++) {
+		if (strcmp(name, removed_settings[i]) == 0)
+			return true;
 	}
 	return false;
 }
 
 bool version_admits(struct reading *reading, const char *name, struct node *key)
 {
-	const char *replacement = name[0] == '-' ? NULL : version_replacement(name);
-
-	if (!replacement)
+	if (!version_has_removed(name))
 		return true;
 	key->value->is_refused = true;
 	if (!key->is_inherited && !reading->is_in_profile)
-		value_report(reading, &(struct setting){.name = name}, key->place, replacement,
-			     "does not exist in version 2");
+		value_report(reading, &(struct setting){.name = name}, key->place,
+			     "see " UPGRADE_GUIDE, "does not exist in version 2");
 	return false;
 }
 

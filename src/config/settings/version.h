@@ -7,10 +7,6 @@
 /* False after a report: the file lacks `version: 2`, so none of its settings may be read. */
 bool version_is_supported(const struct node *root, struct settings_report *report);
 
-/* True after a report: only earlier releases had this keyword. */
-bool version_refuses_value(struct reading *reading, const struct setting *setting,
-			   const struct node *node);
-
 /* False for a setting that only earlier releases had. It is reported, unless a profile has it. */
 bool version_admits(struct reading *reading, const char *name, struct node *key);
 

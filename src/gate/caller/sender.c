@@ -80,9 +80,7 @@ int sender_digests_make(const struct sender_rules *rules, const struct request_s
 		add(&it, HEADER_UPSTREAM, upstream->name, STR(""));
 		add_number(&it, HEADER_UPSTREAM, STR(DIRECTORY), (uint64_t)sender->directory);
 	}
-	/* A wrapper of release 0.7.0 sends an identity without its sources. */
-	if (upstream && sender->sources &&
-	    (sender->sources->count || (!sender->destination && !sender->header_count)))
+	if (upstream && sender->sources)
 		add_sources(&it, sender->sources);
 	if (server && server->is_remote)
 		upstream = &rules->settings->upstreams[server->upstream];

@@ -23,7 +23,6 @@ enum {
 #define MCP_MODERN	      "2026-07-28"
 #define MCP_LEGACY	      "2025-11-25"
 #define MCP_REMOTE_PACKAGE    "mcp-remote@0.18.3"
-#define MCP_REMOTE_NODE	      "20.18.1" /* the oldest Node.js that runs it */
 #define MCP_META_SUBSCRIPTION "io.modelcontextprotocol/subscriptionId"
 #define MCP_META_VERSION      "io.modelcontextprotocol/protocolVersion"
 #define MCP_META_CAPABILITIES "io.modelcontextprotocol/clientCapabilities"

@@ -181,7 +181,7 @@ def test_check_as_json(tmp_path):
 
 def test_the_example_is_good(tmp_path):
     # Shows that the example passes its own check, and that it speaks of the contract's settings.
-    example = command('config', 'example', '--version', '2')
+    example = command('config', 'example')
     assert example.returncode == 0
     for word in ('upstreams', 'retention', 'tombstones', 'max_body', 'max_response', 'actions', 'undeclared'):
         assert word in example.stdout

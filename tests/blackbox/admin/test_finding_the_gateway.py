@@ -136,9 +136,9 @@ def test_call_takes_json_but_no_data_directory(gate, upstream, path, token, tmp_
 
 
 def test_the_example_points_to_a_short_valid_starter(tmp_path):
-    assert 'example --starter' in command('config', 'example', '--version', '2').stdout.splitlines()[0]
+    assert 'example --starter' in command('config', 'example').stdout.splitlines()[0]
     starter = tmp_path / 'gate.yaml'
-    starter.write_text(command('config', 'example', '--version', '2', '--starter').stdout)
+    starter.write_text(command('config', 'example', '--starter').stdout)
     assert len(starter.read_text().splitlines()) < 40
     assert command('config', 'check', '--config', starter).stdout == f'{starter} is valid\n'
 

@@ -1,6 +1,5 @@
-"""What `config check` and `config upgrade` say about accounts, credential files and optional approval fields."""
+"""What `config check` says about accounts, credential files and optional approval fields."""
 import pytest
-import yaml
 
 from harness.gate import command
 
@@ -52,14 +51,6 @@ def test_warnings(tmp_path):
             (text(2, rest=refund('')), '')]:
         done = run(tmp_path, 'check', content)
         assert done.returncode == 0 and (message in done.stderr if message else not done.stderr), content
-
-
-def test_upgrade_keeps_access_as_it_was(tmp_path):
-    # Shows that only credentials without a list get `all`, and that the user is told.
-    done = run(tmp_path, 'upgrade', text(1, 'credential: a, accounts: [a]', OTHER, MAIL))
-    result = yaml.safe_load(done.stdout)
-    assert [it['accounts'] for it in (result['upstreams'] | result['mcp_servers']).values()] == [['a'], 'all', 'all']
-    assert 'accounts: all' in done.stderr and run(tmp_path, 'check', done.stdout).returncode == 0
 
 
 @pytest.mark.every_case

@@ -17,7 +17,7 @@ NOTE = operation(TEXT)
 
 
 def protect(directory, content, *rules, options=(), **more):
-    return run_import(directory, content, '--version', '2', *options, *(f'--protect={rule}' for rule in rules), **more)
+    return run_import(directory, content, *options, *(f'--protect={rule}' for rule in rules), **more)
 
 
 def routes(imported):
@@ -157,7 +157,7 @@ def test_selection(tmp_path):
 def test_oversized_document_is_refused(tmp_path):
     with open(tmp_path / 'api.json', 'wb') as file:
         file.truncate(64 * 2**20 + 1)
-    imported = command('config', 'import-openapi', tmp_path / 'api.json', '--version', '2')
+    imported = command('config', 'import-openapi', tmp_path / 'api.json')
     assert imported.returncode == 2 and 'larger than 64 MiB' in imported.stderr
 
 

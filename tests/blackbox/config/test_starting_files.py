@@ -32,7 +32,7 @@ def client_of(start_gate, upstream):
 
 
 def protect(directory, *rules, content=API, options=()):
-    return run_import(directory, content, '--version', '2', *options, *(f'--protect={rule}' for rule in rules))
+    return run_import(directory, content, *options, *(f'--protect={rule}' for rule in rules))
 
 
 def pay_four_times(post):
@@ -47,9 +47,9 @@ def check(directory, text, *options):
 
 @pytest.mark.parametrize('source', ['starter', 'import', 'example', 'package'])
 def test_a_starting_file_protects_writes(client_of, upstream, tmp_path, source):
-    text = {'starter': lambda: command('config', 'example', '--version', '2', '--starter').stdout,
+    text = {'starter': lambda: command('config', 'example', '--starter').stdout,
             'import': lambda: protect(tmp_path, 'POST /payments by invoice_id').stdout,
-            'example': lambda: command('config', 'example', '--version', '2').stdout,
+            'example': lambda: command('config', 'example').stdout,
             'package': (ROOT / 'packaging/gate.yaml').read_text}[source]()
     checked = check(tmp_path, text)
     assert (checked.stdout, checked.stderr) == ('gate.yaml is valid\n', '')
@@ -64,7 +64,7 @@ def test_a_starting_file_protects_writes(client_of, upstream, tmp_path, source):
 
 
 def test_the_starters_comments_work(client_of, upstream, tmp_path):
-    starter = command('config', 'example', '--version', '2', '--starter').stdout
+    starter = command('config', 'example', '--starter').stdout
     text = re.sub(r'(?m)^( *)# ( *\w+:)', r'\1\2', starter).replace('https://ntfy.example.com', upstream.url)
     assert {'error_format', 'notify'} <= set(settings := yaml.safe_load(text))
     assert {'timeout': '10m', 'health': '/health'}.items() <= settings['upstreams']['default'].items()

@@ -112,6 +112,6 @@ def test_imported_document_cannot_read_the_environment(tmp_path):
     file = tmp_path / 'api.json'
     file.write_text(json.dumps({'openapi': '3.0.3', 'servers': [{'url': 'http://127.0.0.1:9/${SECRET}'}],
                                 'paths': {'/a': {'post': {'summary': 'Pay ${SECRET}'}}}}))
-    done = command('config', 'import-openapi', file, '--version', '2', '--protect', 'POST /a per content',
+    done = command('config', 'import-openapi', file, '--protect', 'POST /a per content',
                    env={'SECRET': 'x'})
     assert done.returncode == 0 and 'Pay $(SECRET)' in done.stdout and '${SECRET}' not in done.stdout

@@ -15,11 +15,11 @@ BY = 'unique: {by: [invoice_id]}'
 # Top-level settings, the upstream's, the action's, and what `config check` says.
 ERRORS = [
     ('version: 3', '', '', 'version is not 2'),
-    ('repeat_window: 1m', '', '', 'unique.for'),
+    ('repeat_window: 1m', '', '', 'docs/guide/upgrade.md'),
     ('without_token: generate', '', '', 'without_token does not exist in version 2'),
-    ('undeclared: protect', '', '', 'use keyed, which protects'),
-    ('accounts: {from: project}', '', '', 'same_user'),
-    ('mcp_servers: {mail: {guard: [send]}}', '', '', 'unique: {by'),
+    ('undeclared: protect', '', '', '`protect`, which is not an allowed value'),
+    ('accounts: {from: project}', '', '', '`project`, which is not an allowed value'),
+    ('mcp_servers: {mail: {guard: [send]}}', '', '', 'guard does not exist'),
     ('', 'edits: [PATCH /a]', '', 'edits does not exist'),
     ('', '', 'repeatable: true', 'repeatable does not exist'),
     ('', 'credential: shop, accounts: all', '', 'undeclared must be set'),
@@ -106,13 +106,13 @@ def test_every_profile_loads(shell):
 
 
 def test_options_that_guess_are_errors(shell):
-    # Shows that each is rejected with its replacement, before the command starts.
+    # Shows that each is rejected before the command starts.
     config = shell.configure(**settings(action=BY))
     for name, *options in (('run', '--only', 'POST /a'), ('run', '--exact', '--task', 't'), ('run', '--observe'),
                            ('drill', '--once', 'POST /a'), ('mcp', '--guard', 'send', '--wrap'),
                            ('mcp', '--repeat-window', '1m', '--wrap')):
         ran = shell.run(name, *config, *options, '--', 'touch', 'started')
-        assert ran.returncode == 2 and re.search(options[0] + ' was removed; .*(unique|undeclared)', ran.stderr), ran
+        assert ran.returncode == 2 and re.search(options[0] + ' was removed; .*upgrade.md', ran.stderr), ran
     assert not (shell.home / 'started').exists()
 
 

@@ -19,7 +19,8 @@ for line in pathlib.Path(__file__).with_name('names-0.10.0.txt').read_text().spl
     if line and not line.startswith('#'):
         NAMES[line.split()[0]].append(line.split(maxsplit=1)[1])
 # The changelog has an upgrade step for each.
-REMOVED = {'option': {'drill --gate'}}
+REMOVED = {'command': {'config upgrade'},
+           'option': {'drill --gate', 'config example --version', 'config import-openapi --version'}}
 ABSENT = 'no_such_name'
 MONEY = {'id': {'type': 'string', 'required': True},
          'amount': {'type': 'money', 'currency': 'currency', 'unit': 'minor', 'required': True},

@@ -1,15 +1,12 @@
 """docs/guide/upgrade.md against the program.
 
-The blocks `sh accept`, `sh hold` and `sh debian` apply only to some readers, and have their own tests.
+The blocks `sh accept`, `sh hold` and `sh convert` apply only to some readers, and have their own tests.
 """
 import json
 import re
-import shutil
-import subprocess
 import sys
 
 import pytest
-import yaml
 
 from harness.gate import BINARY, ROOT, command
 from harness.mcp import SERVER
@@ -19,7 +16,7 @@ from upgrade import conftest as upgrade
 from . import test_first_steps as first_steps
 from .test_first_steps import in_terminal, read
 
-project, release_0_10_0 = first_steps.project, upgrade.release_0_10_0
+project, release_0_10_0, release_0_11_0 = first_steps.project, upgrade.release_0_10_0, upgrade.release_0_11_0
 
 PAY = r'''curl -sS URL/v1/payments --json "{\"invoice_id\": \"$1\", \"amount\": $2, \"currency\": \"EUR\"}"'''
 VERSION_1 = """\
@@ -27,6 +24,16 @@ undeclared: record
 accounts: {from: project}
 upstreams:
   default: {url: "http://HOST", hosts: ["HOST"]}
+actions:
+  payments: {route: POST /v1/payments, unique: {by: [invoice_id]}}
+"""
+# By `config upgrade` of 0.11.0.
+CONVERTED = """\
+version: 2
+undeclared: record
+accounts: {from: credential}
+upstreams:
+  default: {same_user: true, url: "http://HOST", hosts: ["HOST"]}
 actions:
   payments: {route: POST /v1/payments, unique: {by: [invoice_id]}}
 """
@@ -59,36 +66,44 @@ def follow(guide, heading, project):
     return walk(section(guide, heading), in_terminal, project)
 
 
+def convert(guide, project, release_0_11_0, program):
+    link_program(project, release_0_11_0)
+    shell(scripts(guide, 'convert'), project)
+    link_program(project, program)
+    follow(guide, 'From version 1', project)
+
+
 def pay(file, invoice, project):
     return shell(f'counterfoil run --config {file} -- sh pay.sh {invoice} 4900', project)
 
 
 def test_the_commands_print_what_is_shown(guide, sandbox, project):
     # Shows that the steps work on this release's own store, and that the converted file pays an invoice once.
-    assert follow(guide, 'From version 1', project) == 2
+    (project / 'upgraded.yaml').write_text(CONVERTED.replace('HOST', f'127.0.0.1:{sandbox.port}'))
+    assert follow(guide, 'From version 1', project) == 1
     shell(in_terminal('counterfoil mcp install --yes --config tools.yaml'), project)
     first = pay('counterfoil.yaml', 'INV-1', project)
-    assert follow(guide, 'From 0.10.0', project) == 2
+    assert follow(guide, 'Steps', project) == 2
     assert (pay('counterfoil.yaml', 'INV-1', project), sandbox.kinds()['payments']) == (first, 1)
 
 
 @pytest.mark.long
 @pytest.mark.parametrize('version', [1, 2])
-def test_the_steps_keep_the_writes_of_0_10_0(guide, sandbox, project, release_0_10_0, version):
+def test_the_steps_keep_the_writes_of_0_10_0(guide, sandbox, project, release_0_10_0, release_0_11_0, version):
     # Shows that neither invoice is paid again, and that the earlier release then refuses the store.
     link_program(project, release_0_10_0)
     if version == 2:
-        follow(guide, 'From version 1', project)
+        convert(guide, project, release_0_11_0, release_0_10_0)
     options = re.search(r'replaces `(.*?)`', guide)[1]
     first = [pay('counterfoil.yaml', 'INV-1', project),
              shell(f'counterfoil run {options} -- sh pay.sh INV-2 4900', project)]
     shell('counterfoil mcp install --yes --config tools.yaml', project)
     link_program(project, BINARY)
     if version == 1:
-        follow(guide.replace('--config counterfoil.yaml', '--data counterfoil-data'), 'From 0.10.0', project)
-        follow(guide, 'From version 1', project)
+        follow(guide.replace('--config counterfoil.yaml', '--data counterfoil-data'), 'Steps', project)
+        convert(guide, project, release_0_11_0, BINARY)
     else:
-        follow(guide, 'From 0.10.0', project)
+        follow(guide, 'Steps', project)
     assert [pay('counterfoil.yaml', 'INV-1', project), pay('agent.yaml', 'INV-2', project)] == first
     assert sandbox.kinds()['payments'] == 2
 
@@ -115,24 +130,3 @@ def test_accepting_a_file_and_ending_a_hold(guide, sandbox, project, release_0_1
     assert ('upgrade-hold' in shell(retry, project), sandbox.kinds()['payments']) == (True, 0)
     shell(OPERATION.sub(lost, scripts(guide, 'hold')), project)
     assert ('"pay_1"' in shell(retry, project), sandbox.kinds()['payments']) == (True, 1)
-
-
-@pytest.mark.skipif(not shutil.which('dpkg-deb'), reason='needs dpkg-deb')
-def test_the_debian_steps_let_the_package_upgrade(guide, project):
-    # Shows that the package's check accepts the converted file. The package has only a link to the program.
-    package, root = project / 'package', project / 'root'
-    for folder in package / 'DEBIAN', package / 'usr/bin', root / 'etc/counterfoil':
-        folder.mkdir(parents=True)
-    (package / 'usr/bin/counterfoil').symlink_to(BINARY.resolve())
-    (package / 'DEBIAN/control').write_text('Package: counterfoil\nVersion: 1\nArchitecture: all\n')
-    shell('dpkg-deb --nocheck --build package counterfoil_1_all.deb', project)
-    file = shutil.copy(project / 'counterfoil.yaml', root / 'etc/counterfoil/gate.yaml')
-
-    def may_upgrade():
-        return subprocess.run(['sh', ROOT / 'packaging/debian/preinst', 'upgrade'], capture_output=True,
-                              env={'DPKG_ROOT': str(root), 'PATH': '/usr/bin:/bin'}).returncode == 0
-
-    assert not may_upgrade()
-    steps = scripts(guide, 'debian')
-    shell(steps.replace('sudo ', '').replace('/etc/', f'{root}/etc/'), project)
-    assert may_upgrade() and 'payments' in yaml.safe_load(file.read_text())['actions']

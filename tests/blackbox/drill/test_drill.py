@@ -117,7 +117,7 @@ def test_a_rejected_retry_of_a_lost_response_does_not_pass(sandbox, tmp_path):
 
 
 def test_a_missing_api_key_fails_no_case(start_gate, sandbox, tmp_path):
-    starter = command('config', 'example', '--version', '2', '--starter').stdout
+    starter = command('config', 'example', '--starter').stdout
     gate = start_gate(None, starter.replace('http://127.0.0.1:9000', sandbox.url))
     text = example(tmp_path, 'ticket-gate', [gate.port, gate.admin_port, sandbox.port]).partition('# The drill st')[0]
     drilled = drill(tmp_path, text + 'settle: 100ms\n')

@@ -56,8 +56,7 @@ def test_a_restart_loses_no_connection(activated, upstream, path, token):
     assert (upstream.effects(path), upstream.effects(f'{path}/slow')) == (len(outcomes), 1)
 
 
-@pytest.mark.parametrize('env, order', [({}, 1), ({'LISTEN_FDNAMES': 'admin:data'}, -1),
-                                        ({'LISTEN_FDNAMES': 'proxy:admin'}, 1)])
+@pytest.mark.parametrize('env, order', [({}, 1), ({'LISTEN_FDNAMES': 'admin:data'}, -1)])
 def test_sockets_are_assigned_by_name_or_order(activated, env, order):
     gate = activated(listening(), listening(), **env).start()
     assert [gate.port, gate.admin_port][::order] == [each.getsockname()[1] for each in gate.sockets]

@@ -72,7 +72,7 @@ def test_command_does_not_start_after_a_mistake(start, api, shell):
     for given, env, status, text in [
             (options, {'COUNTERFOIL_KEY': ''}, 2, "needs an agent's API key"),
             (options, {'COUNTERFOIL_KEY': revoked['key']}, 1, 'unknown or was revoked'),
-            (options, {'COUNTERFOIL_TASK_SECRET': 'x' * 16}, 2, 'unset it'),
+            (options, {'COUNTERFOIL_TASK_SECRET': 'x' * 16}, 2, 'docs/guide/upgrade.md'),
             ((*options, '--only', 'POST /pay'), {}, 2, '--only was removed'),
             ((*options, '--data', 'here'), {}, 2, '--data cannot be used'),
             (('--gateway', 'http://a:b@127.0.0.1:1'), {}, 2, 'takes http://HOST:PORT'),

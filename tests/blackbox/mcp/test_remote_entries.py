@@ -123,7 +123,7 @@ def test_a_sign_in_shows_its_link_at_once_and_gets_five_minutes(user, clock, sig
     ('[1] Fatal error: HTTP 403: client not allowed\n' + '  at x\n' * 2000, 'the server refused mcp-remote'),
     (f'[1] Fatal error: HTTP 401: {TOKEN} is wrong', 'the server refused mcp-remote'),
     ('[1] Fatal error: TypeError: fetch failed', 'could not connect'),
-    (None, 'needs Node.js 20.18.1, but npx was not found')], ids=range(5))
+    (None, 'needs Node.js, but npx was not found')], ids=range(5))
 def test_a_server_that_is_not_reached_changes_nothing(user, log, error):
     file = user.add(far={'url': URL, 'headers': {'Authorization': f'Bearer {TOKEN}'}})
     before = file.read_text()
@@ -161,13 +161,12 @@ def test_a_converted_entry_keeps_its_settings_and_has_its_secrets_in_env(user):
 
 
 @pytest.mark.every_case
-@pytest.mark.parametrize('node, converts', [('echo v18.20.4', False), ('echo v20.9.0', False), ('exit 127', False),
-                                            ('echo v20.18.1', True), ('echo v100.0.0', True)])
+@pytest.mark.parametrize('node, converts', [('exit 127', False), ('echo v26.0.0', True)])
 def test_an_entry_is_converted_only_if_node_js_can_run_it(user, node, converts):
     write(user.home / 'bin/node', f'#!/bin/sh\n{node}\n')
     file = user.add(far={'url': URL})
     said = user.run('mcp', 'install', *declare(user, 'far'), file).stdout
-    assert ('command' in file.read_text()) == converts != ('install Node.js 20.18.1 or later' in said)
+    assert ('command' in file.read_text()) == converts != ('install Node.js to convert it' in said)
 
 
 @pytest.mark.every_case

@@ -48,13 +48,15 @@ def test_own_tools_without_a_file_are_refused(user, options):
 @pytest.mark.parametrize('option', REMOVED, ids=lambda option: option[0])
 def test_removed_option_is_refused(user, option):
     file = write(user.file, 'version: 2\n')
-    assert f'{option[0]} was removed; ' in refusal(user, 'mcp', '--config', file, *option, *server(user))
-    assert f'{option[0]} was removed; ' in user.run('mcp', 'tools', *option, *server(user), status=2).stderr
+    for command in ('mcp', '--config', file), ('mcp', 'tools'):
+        error, = user.run(*command, *option, *server(user), input=INITIALIZE, status=2).stderr.splitlines()
+        assert f'{option[0]} was removed; ' in error and 'docs/guide/upgrade.md' in error
+    assert not (user.home / 'received').exists()
 
 
 def test_file_without_version_2_is_refused(user):
     file = write(user.file, 'mcp: {repeat_window: 1h}\n')
-    assert 'config upgrade' in refusal(user, 'mcp', '--config', file, *server(user))
+    assert 'docs/guide/upgrade.md' in refusal(user, 'mcp', '--config', file, *server(user))
 
 
 @pytest.mark.skipif(ON_POSTGRES, reason='a run without a file uses SQLite')

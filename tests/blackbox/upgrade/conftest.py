@@ -11,13 +11,19 @@ from harness.upstream import Upstream
 
 from .indexed import unpacked
 
-COMMITS = {'0.6.0': '22ca5815', '0.7.0': '04e0c913', '0.8.0': '92528826', '0.9.0': '574b0f62', '0.10.0': '59b5c1be'}
+COMMITS = {'0.6.0': '22ca5815', '0.7.0': '04e0c913', '0.8.0': '92528826', '0.9.0': '574b0f62', '0.10.0': '59b5c1be',
+           '0.11.0': '469a5ef9'}
 REPOSITORY = pathlib.Path(__file__).resolve().parents[3]
 
 
 @pytest.fixture(scope='session')
 def release_0_10_0():
     return build_release(COMMITS['0.10.0'], 'COUNTERFOIL_RELEASED_0_10_0')
+
+
+@pytest.fixture(scope='session')
+def release_0_11_0():
+    return build_release(COMMITS['0.11.0'], 'COUNTERFOIL_RELEASED_0_11_0')
 
 
 def build_release(commit, variable):

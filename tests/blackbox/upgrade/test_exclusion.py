@@ -45,7 +45,7 @@ def refusal(site: Site, file: Settings) -> str:
 def test_only_an_accepted_file_upgrades_the_store(tmp_path: pathlib.Path, name: str) -> None:
     with recorded(tmp_path, name) as site:
         file = moved(site, KEYED)
-        assert 'config upgrade' in refusal(site, file | {'version': 1})
+        assert 'docs/guide/upgrade.md' in refusal(site, file | {'version': 1})
         said = refusal(site, file)
         accept(said)
         assert schema(site) == RELEASED_SCHEMA
@@ -90,7 +90,7 @@ def test_old_release_goes_on_after_a_refusal(tmp_path: pathlib.Path, release_0_1
         assert site.pay(key='k1') == 'sent'
 
         use(site, BINARY)
-        assert 'config upgrade' in site.refusal(old) and 'config accept' in site.refusal(moved(site, RECORD))
+        assert 'docs/guide/upgrade.md' in site.refusal(old) and 'config accept' in site.refusal(moved(site, RECORD))
         use(site, release_0_10_0)
         site.begin(old, *HOST)
         assert [site.pay(key='k1'), site.pay(key='k2', invoice='B')] == ['replayed', 'sent']

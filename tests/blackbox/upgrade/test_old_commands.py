@@ -1,6 +1,4 @@
 """A command line or file that an earlier release protected is still protected, or is refused before anything runs."""
-import shlex
-
 import pytest
 import yaml
 
@@ -11,6 +9,7 @@ from harness.versions import Version
 from .scenario import ORIGIN
 from .stored_v1 import recorded
 
+GUIDE = 'docs/guide/upgrade.md'
 REMOVED = [('--only', f'{PAY} by invoice'), ('--once', PAY), ('--guard', PAY), ('--repeatable', PAY),
            ('--idempotent', PAY), ('--read', PAY), ('--exact',), ('--observe',)]
 
@@ -29,10 +28,6 @@ def refusal(user, *arguments):
     return ran.stderr
 
 
-def advised_init(error):
-    return shlex.split(error.splitlines()[-1])[1:-2]
-
-
 def write_old_file(user, head=''):
     user.file.write_text(f'{head}upstreams: {{default: {{url: "{user.api.url}", hosts: ["{user.api.host}"]}}}}\n'
                          'without_token: generate\n')
@@ -47,7 +42,7 @@ def test_file_without_version_2_is_refused(user, head, command):
     ran = user.run(*arguments, user.file, *program)
     error, = ran.stderr.splitlines()
     assert (ran.returncode, user.api.runs) == (2, [[]])
-    assert 'counterfoil config upgrade FILE' in error and 'a new file only needs' in error
+    assert GUIDE in error and 'a new file only needs' in error
     assert not (user.home / 'counterfoil-data').exists()
 
 
@@ -70,22 +65,10 @@ def test_profile_needs_no_version(user):
 @pytest.mark.parametrize('option', REMOVED, ids=lambda option: option[0])
 @pytest.mark.parametrize('command', ['run', 'drill'])
 def test_removed_option_is_refused(user, command, option):
-    error = refusal(user, command, '--host', user.api.host, *option)
-    assert f'{option[0]} was removed; ' in error and '`data`' in error
-    assert advised_init(error)[:3] == ['init', '--host', user.api.host]
     user.configure({'unique': {'by': ['invoice']}})
-    error, = refusal(user, command, '--config', user.file, *option).splitlines()
-    assert f'{option[0]} was removed; ' in error
-
-
-@pytest.mark.parametrize('command', ['run', 'drill', 'init'])
-def test_advice_for_only_protects_the_write_again(user, command):
-    error = refusal(user, command, f'--host={user.api.host}', '--only', f'{PAY} by invoice')
-    assert user.run(*advised_init(error), '--', *command_of(PAYS_TWO)).returncode == 0
-    user.api.runs.append([])
-    for _ in range(2):
-        assert user.run('run', '--config', user.file, '--', *command_of(PAYS_TWO)).returncode == 0
-    assert user.api.counts() == [2]
+    for options in ('--host', user.api.host), ('--config', user.file):
+        error, = refusal(user, command, *options, *option).splitlines()
+        assert f'{option[0]} was removed; ' in error and GUIDE in error
 
 
 @pytest.mark.parametrize('command, option', [('run', '--host'), ('run', '--task'), ('drill', '--host'),
@@ -93,23 +76,20 @@ def test_advice_for_only_protects_the_write_again(user, command):
 def test_options_without_a_file_are_refused(user, command, option):
     value = {'--host': user.api.host, '--profile': f'gitea={user.api.host}', '--task': 'issue-7'}[option]
     error = refusal(user, command, option, value)
-    hosts = ['--host', 'HOST'] if option == '--task' else [option, value]
-    assert 'needs --config' in error
-    assert advised_init(error) == ['init', *hosts, '--protect', 'POST /PATH by FIELD']
+    assert 'needs --config' in error and 'counterfoil init' in error
 
 
 def test_task_secret_is_refused(user):
     user.configure({'unique': {'per': 'task'}})
     user.variables['COUNTERFOIL_TASK_SECRET'] = 'sixteen bytes or more'
     error = refusal(user, 'run', '--config', user.file, '--task', 'issue-7')
-    assert 'run --gateway' in error and 'sixteen' not in error
+    assert GUIDE in error and 'sixteen' not in error
 
 
 @pytest.mark.parametrize('options', [(), ('--idempotent', PAY), ('--same-user', '--max-wait', '3s')])
 def test_init_in_a_script_needs_protect(user, options):
     error = refusal(user, 'init', '--host', user.api.host, *options)
-    assert advised_init(error) == ['init', '--host', user.api.host, *options, '--protect', 'POST /PATH by FIELD']
-    assert not user.file.exists()
+    assert "--protect 'POST /PATH by FIELD'" in error and not user.file.exists()
 
 
 def test_run_without_a_file_lists_the_hosts(user):
@@ -123,22 +103,19 @@ def test_run_is_refused_while_its_directory_remembers_an_old_file(user):
     data = user.home / 'data'
     data.mkdir(0o700)
     (data / 'attach').write_text(f'{user.file}\0\0{data}\0')
-    error = refusal(user, 'run', '--data', data)
-    assert str(user.file) in error and 'config upgrade' in error and f'{data}/attach' in error
-    user.file.write_text(user.run('config', 'upgrade', user.file).stdout)
+    error, = refusal(user, 'run', '--data', data).splitlines()
+    assert str(user.file) in error and GUIDE in error
+    user.configure({'unique': {'by': ['invoice']}})
     assert user.run('run', '--config', user.file, '--data', data, '--', 'true').returncode == 0
     error = refusal(user, 'run', '--data', data)  # another job, which still lacks the option
-    assert str(user.file) in error and '--config' in error and 'config upgrade' not in error
+    assert str(user.file) in error and GUIDE in error
     (data / 'attach').unlink()
     assert user.run('run', '--data', data, '--', 'true').returncode == 0
 
 
-def test_serve_with_only_a_profile_prints_a_file(user):
+def test_serve_with_only_a_profile_is_refused(user):
     ran = user.run('serve', '--profile', 'gitea', '--upstream', user.api.url)
-    assert ran.returncode == 2 and not (user.home / 'counterfoil-data').exists()
-    user.file.write_text(ran.stderr.partition('\n')[2])
-    assert yaml.safe_load(user.file.read_text())['upstreams'] == {'default': {'profile': 'gitea', 'url': user.api.url}}
-    assert user.run('config', 'check', user.file).returncode == 0
+    assert ran.returncode == 2 and 'needs --config' in ran.stderr and not (user.home / 'counterfoil-data').exists()
 
 
 def serve_without_a_file(site):
@@ -168,7 +145,6 @@ def test_serve_upstream_does_not_resend_an_unknown_write(tmp_path):
 @pytest.mark.parametrize('command', [('example',), ('example', '--starter'), ('import-openapi', 'api.yaml')])
 def test_printed_files_have_version_2(user, command):
     (user.home / 'api.yaml').write_text('openapi: 3.0.3\npaths: {/pay: {post: {}}}\n')
-    plain, named, old = (user.run('config', *command, *option)
-                         for option in [(), ('--version', '2'), ('--version', '1')])
-    assert yaml.safe_load(plain.stdout)['version'] == 2 and named.stdout == plain.stdout
-    assert (old.returncode, old.stdout) == (2, '')
+    plain, old = user.run('config', *command), user.run('config', *command, '--version', '2')
+    assert yaml.safe_load(plain.stdout)['version'] == 2
+    assert (old.returncode, old.stdout) == (2, '') and GUIDE in old.stderr

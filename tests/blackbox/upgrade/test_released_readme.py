@@ -3,6 +3,7 @@ import contextlib
 import pathlib
 import re
 import subprocess
+import tarfile
 from itertools import product
 
 import pytest
@@ -26,6 +27,8 @@ EXAMPLES = [*TUTORIALS, 'actions', 'approvals', 'audit', 'billing-agent/counterf
             'drill/gate', 'gate', 'gitea', 'practice', 'recovery', 'sql/gate', 'stripe', 'workers/counterfoil']
 ADDED_IN_0_7_0 = ['cluster/gate', 'compose/gate', 'fleet/counterfoil']
 ADDED_IN_0_8_0 = ['support-agent/counterfoil']
+# The examples of version 1, as `config upgrade` of 0.11.0 converted them.
+CONVERTED = pathlib.Path(__file__).with_name('converted-0.11.0.tar.xz')
 PRODUCTION = '\n## Settings for production\n'  # since 0.8.0, a tutorial ends with a file of its own
 
 
@@ -115,7 +118,7 @@ def test_the_drills_give_the_same_verdicts(readme, project):
 @pytest.mark.parametrize('release', ['0.9.0'])  # the last README with numbered steps
 @pytest.mark.parametrize('gateway', ['local', 'central'])
 def test_a_readers_file_and_payments_outlive_the_upgrade(release_0_10_0, readme, sandbox, project, gateway):
-    # Shows that this release, and then the converted file, pay only a new invoice. The old release made the API key.
+    # Shows that this release pays only a new invoice. The old release made the API key.
     file = 'counterfoil.yaml' if gateway == 'local' else re.search(r'serve --config (\S+)', readme)[1]
     proxy = re.search(r'--gateway \S+', readme)[0]
 
@@ -135,9 +138,6 @@ def test_a_readers_file_and_payments_outlive_the_upgrade(release_0_10_0, readme,
     install(BINARY, project)
     second = pay('INV-7 INV-8').strip()
     assert second.startswith(first) and sandbox.kinds()['payments'] == 4
-
-    shell(f'counterfoil config upgrade {file} >upgraded.yaml && mv upgraded.yaml {file}', project)
-    assert pay('INV-7 INV-8 INV-9').startswith(second) and sandbox.kinds()['payments'] == 5
 
 
 @pytest.mark.parametrize('release, is_upgraded', [
@@ -178,24 +178,17 @@ def test_the_first_commands(readme, sandbox, project):
                                            *product(['0.10.0'], EXAMPLES + ADDED_IN_0_7_0 + ADDED_IN_0_8_0),
                                            *product(RELEASES, ADDED_IN_0_7_0),
                                            *product(SINCE_0_8_0, ADDED_IN_0_8_0)])
-def test_an_example_is_valid_before_and_after_its_conversion(tmp_path, release, name):
-    assert_accepted(tmp_path, release, name, *['check'] * has_version_2(release, name), 'upgrade', 'check')
-
-
-def has_version_2(release, name):
-    return release != '0.6.0' and name not in ('gate', 'practice')
-
-
-def assert_accepted(tmp_path, release, name, *verbs):
+def test_an_example_is_valid(tmp_path, release, name):
     variables = {'STORE_URL': 'postgresql://127.0.0.1/gate', 'SANDBOX_URL': 'http://127.0.0.1:9000',
                  'MASTER_KEY_FILE': write_key(tmp_path / 'master.key')}
     file = tmp_path / 'example.yaml'
-    file.write_text(released_example(release, f'{name}.yaml'))
-    for verb in verbs:
-        done = command('config', verb, file, env=variables)
-        assert done.returncode == 0, done.stderr
-        if verb == 'upgrade':
-            file.write_text(done.stdout)
+    if release == '0.6.0' or name in ('gate', 'practice'):
+        with tarfile.open(CONVERTED) as archive:
+            file.write_bytes(archive.extractfile(f'{release}/{name}.yaml').read())
+    else:
+        file.write_text(released_example(release, f'{name}.yaml'))
+    done = command('config', 'check', file, env=variables)
+    assert done.returncode == 0, done.stderr
 
 
 @pytest.mark.slow

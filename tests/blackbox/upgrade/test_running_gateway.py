@@ -3,7 +3,6 @@ import json
 import os
 import shutil
 import subprocess
-import sys
 
 import pytest
 
@@ -14,31 +13,8 @@ from harness.waiting import eventually
 
 WRITE = ('--json', '{"title": "a"}')
 KEYED = ('-H', 'Idempotency-Key: one', *WRITE)
-NOTICE = 'from an older release and in use'
 BY_N = {'unique': {'by': ['n']}}
 NO_WAIT = {'io.counterfoil/wait': 0}
-# Replies as a background gateway of 0.4.0 does while an approval is pending, and counts its SIGTERMs.
-BUSY_0_4_0 = '''
-import fcntl, pathlib, signal, socket, struct, sys
-signals = []
-signal.signal(signal.SIGTERM, lambda *_: signals.append(1))
-lock = open('lock', 'w')
-fcntl.flock(lock, fcntl.LOCK_EX)
-pathlib.Path('gate.json').write_text('{"listen": ""}')
-listener = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
-listener.bind('gate.sock')
-listener.listen()
-listener.settimeout(0.3)
-print(flush=True)
-while True:
-    try:
-        with listener.accept()[0] as connection:
-            connection.recv(1)
-            connection.send(struct.pack('i1024si64s?', 1, b'', 2, b'0.4.0', False))
-    except TimeoutError:
-        if signals:
-            sys.exit(len(signals))
-'''
 
 
 @pytest.fixture(scope='session')
@@ -105,18 +81,19 @@ def admin(shell, path):
     return json.loads(subprocess.check_output(['curl', '-sS', '--noproxy', '*', '--oauth2-bearer', token, url + path]))
 
 
-def test_busy_gateway_serves_both_programs(shell, api, programs, file, connect):
+def assert_refused(shell, file, pid):
+    ran = shell.under(file, ('touch', 'ran'))
+    assert ran.returncode == 2 and not (shell.home / 'ran').exists() and shell.gateway_pid() == pid
+    assert f'`counterfoil stop --data {shell.data}`' in ran.stderr
+
+
+def test_busy_gateway_serves_only_its_own_program(shell, programs, file, connect):
     """The old host has sent nothing yet, so only its connection shows that it is there."""
     old = connect()
     eventually(lambda: (shell.home / 'received').exists())
     pid, shell.binary = shell.gateway_pid(), programs[1]
-    new, run = connect(), shell.open(*file)
-    assert outcome(new.call(n=1)) == 'created' and new.close() == 0
-    assert run.curl(*KEYED, api.url + '/x') == run.curl(*KEYED, api.url + '/x') and api.effects('/x') == 1
-    printed = shell.finish(run.process, '\n').stderr
-    assert NOTICE in printed and ': 2 writes, 1 replayed' in printed
-    assert outcome(old.call(n=2)) == 'created' and shell.gateway_pid() == pid
-    assert shell.run('op', 'list').returncode == 0
+    assert_refused(shell, file, pid)
+    assert outcome(old.call(n=2)) == 'created' and shell.run('op', 'list').returncode == 0
 
 
 def test_write_in_flight_keeps_the_gateway(shell, api, programs, file):
@@ -127,19 +104,20 @@ def test_write_in_flight_keeps_the_gateway(shell, api, programs, file):
     client.kill()
     old.end()
     pid, shell.binary = shell.gateway_pid(), programs[1]
-    new = shell.open(*file)
+    assert_refused(shell, file, pid)
     hold.release()
-    assert new.curl(*KEYED, api.url + '/x')[0] == 201
-    assert (api.effects('/x'), shell.gateway_pid()) == (1, pid)
+    assert (shell.open(*file).curl(*KEYED, api.url + '/x')[0], api.effects('/x')) == (201, 1)
 
 
-def test_pending_approval_keeps_the_gateway(shell, programs, connect):
+def test_pending_approval_keeps_the_gateway_until_stop(shell, programs, file, connect):
     old = connect()
     id = operation(old.call('merge', NO_WAIT, n=1))['id']
     old.close()
     pid, shell.binary = shell.gateway_pid(), programs[1]
+    assert_refused(shell, file, pid)
+    assert shell.run('stop', '--data', shell.data).returncode == 0
     result = connect().call('merge', NO_WAIT, n=1)
-    assert (outcome(result), operation(result)['id'], shell.gateway_pid()) == ('awaiting_approval', id, pid)
+    assert (outcome(result), operation(result)['id']) == ('awaiting_approval', id) and runs(programs[1], shell)
 
 
 def test_older_program_uses_a_newer_gateway(shell, api, programs, file, connect):
@@ -158,8 +136,8 @@ def test_serve_is_never_replaced(shell, programs, file):
     shell.processes.append(serve)
     assert serve.stdout.readline()
     shell.binary = programs[1]
-    client = shell.connect('--data', shell.home / 'data', '--name', 'mail')
-    assert outcome(client.call(n=9)) == 'created' and serve.poll() is None
+    ran = shell.under(('--data', shell.home / 'data'), ('true',))
+    assert ran.returncode == 2 and 'restart it' in ran.stderr and serve.poll() is None
 
 
 @pytest.mark.parametrize('change', ['replaced', 'deleted'])
@@ -174,17 +152,9 @@ def test_run_restarts_its_gateway_after_its_file_has_gone(shell, api, next_relea
     assert run.curl(*KEYED, api.url + '/x') == first and api.effects('/x') == 1
 
 
-def test_stop_signals_a_busy_gateway_of_0_4_0_once(shell) -> None:
-    shell.data.mkdir(0o700, parents=True)
-    old = subprocess.Popen([sys.executable, '-IS', '-c', BUSY_0_4_0], cwd=shell.data, stdout=subprocess.PIPE)
-    shell.processes.append(old)
-    assert old.stdout.readline()
-    assert shell.run('stop', '--data', shell.data).returncode == 0 and old.wait() == 1
-
-
 @pytest.mark.long  # it builds the release
-def test_idle_gateway_of_0_10_0_is_replaced(shell, api, file, release_0_10_0):
-    shell.binary = release_0_10_0
+def test_idle_gateway_of_0_11_0_is_replaced(shell, api, file, release_0_11_0):
+    shell.binary = release_0_11_0
     old = shell.open(*file)
     first = old.curl(*KEYED, api.url + '/x')
     old.end()
@@ -195,16 +165,16 @@ def test_idle_gateway_of_0_10_0_is_replaced(shell, api, file, release_0_10_0):
 
 
 @pytest.mark.long  # it builds the release
-def test_busy_gateway_of_0_10_0_is_named_and_stop_ends_it(shell, file, connect, release_0_10_0):
+def test_busy_gateway_of_0_11_0_is_named_and_stop_ends_it(shell, file, connect, release_0_11_0):
     """Until then, an operator can still see what keeps it busy."""
-    shell.binary = release_0_10_0
+    shell.binary = release_0_11_0
     old = connect()
     id = operation(old.call('merge', NO_WAIT, n=1))['id']
     old.close()
     pid, shell.binary = shell.gateway_pid(), BINARY
     ran = shell.under(file, ('touch', 'ran'))
     assert ran.returncode == 2 and not (shell.home / 'ran').exists()
-    assert 'older release 0.10.0' in ran.stderr and f'`counterfoil stop --data {shell.data}`' in ran.stderr
+    assert 'older release 0.11.0' in ran.stderr and f'`counterfoil stop --data {shell.data}`' in ran.stderr
     host = connect()
     assert 'counterfoil stop' in host.receive(host.send(id=0, method='initialize'))['error']['message']
     assert shell.ask('op', 'show', id)['state'] == 'awaiting_approval' and shell.gateway_pid() == pid
@@ -213,9 +183,9 @@ def test_busy_gateway_of_0_10_0_is_named_and_stop_ends_it(shell, file, connect, 
 
 
 @pytest.mark.long  # it builds the release
-def test_serve_of_0_10_0_must_be_restarted(shell, file, release_0_10_0):
+def test_serve_of_0_11_0_must_be_restarted(shell, file, release_0_11_0):
     shell.data.parent.mkdir(parents=True, exist_ok=True)
-    serve = subprocess.Popen([release_0_10_0, 'serve', *file, '--listen', '127.0.0.1:0', '--admin', '127.0.0.1:0'],
+    serve = subprocess.Popen([release_0_11_0, 'serve', *file, '--listen', '127.0.0.1:0', '--admin', '127.0.0.1:0'],
                              stdout=subprocess.PIPE)
     shell.processes.append(serve)
     assert serve.stdout.readline()
@@ -224,9 +194,9 @@ def test_serve_of_0_10_0_must_be_restarted(shell, file, release_0_10_0):
 
 
 @pytest.mark.long  # it builds the release
-def test_program_of_0_10_0_is_told_to_upgrade(shell, file, release_0_10_0):
+def test_program_of_0_11_0_is_told_to_upgrade(shell, file, release_0_11_0):
     shell.open(*file).end()
-    pid, shell.binary = shell.gateway_pid(), release_0_10_0
+    pid, shell.binary = shell.gateway_pid(), release_0_11_0
     ran = shell.under(file, ('touch', 'ran'))
     assert ran.returncode == 2 and 'mcp install' in ran.stderr and not (shell.home / 'ran').exists()
     assert shell.gateway_pid() == pid

@@ -232,13 +232,3 @@ def test_only_the_gateway_limits_how_long_a_call_takes(shop):
     assert outcome(shop.start('both').convert().connect().call('order', item='a')) == 'created'
     agent = (shop.host.home / 'agent').read_text()
     assert 'bodyTimeout: 0' in agent and 'headersTimeout: 0' in agent
-
-
-def test_an_old_node_js_is_named_to_the_host_and_by_init(shop):
-    (shop.host.home / 'first.cjs').write_text('Object.defineProperty(process.versions, "node", {value: "18.19.0"})')
-    reason = 'needs Node.js 20.18.1 or later, but found 18.19.0'
-    client = shop.start('both').convert().launch()
-    assert reason in client.receive(client.send(id=1, method='initialize', params=HANDSHAKE))['error']['message']
-    shop.host.run('mcp', 'uninstall', shop.file)
-    ran = shop.host.run('mcp', 'init', '--yes', '--protect', 'shop/order', '--output', 'new.yaml', shop.file)
-    assert ran.returncode == 1 and reason in ' '.join(ran.stderr.split()) and len(ran.stderr.splitlines()) <= 4

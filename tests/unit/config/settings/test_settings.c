@@ -426,8 +426,7 @@ static void every_row_is_written_about(void **state)
 
 		assert_true(strlen(row.help) > 20);
 		assert_int_equal(row.help[strlen(row.help) - 1], '.');
-		if (!version_replacement(row.name))
-			assert_non_null(strstr(example, dot ? dot + 1 : row.name));
+		assert_non_null(strstr(example, dot ? dot + 1 : row.name));
 		assert_non_null(strstr(manual, row.name));
 	}
 	assert_in_range(count, 100, 500);

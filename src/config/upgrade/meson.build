@@ -1,1 +1,0 @@
-sources += files('upgrade.c', 'yaml_edit.c')
