@@ -225,10 +225,7 @@ lint-c: build-headers ## clang-tidy, with the analyzer at full depth on recent c
 # clang-tidy needs the compile commands and the generated headers, but no object files.
 build-headers:
 	@tools/setup build lint
-	$(call build,$(BUILD),,,commit.h src/store/postgres/postgres_schema.h \
-		src/config/profiles/baseline_text.h src/vendor_facts.h src/cli/serve/demo_text.h \
-		src/config/profiles/profile_texts.h src/proxy/process/hook_texts.h \
-		src/mcp/process/bridge_hook_text.h)
+	$(call build,$(BUILD),,,commit.h src/vendor_facts.h)
 
 check-tidy: ## check project conventions: layering, size limits, banned functions
 	@tools/setup format

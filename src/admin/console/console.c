@@ -10,13 +10,17 @@
 
 #include "admin/console/console_files.h"
 #include "base/err.h"
+#include "base/hash.h"
+
+#include <inttypes.h>
+#include <stdio.h>
 
 #define CONSOLE_POLICY                                                                             \
 	"default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src "    \
 	"'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "                    \
 	"require-trusted-types-for 'script'; trusted-types 'none'"
 
-enum { FILE_HEADERS_MAX = 1024 };
+enum { FILE_HEADERS_MAX = 1024, ETAG_SIZE = 19 };
 
 static const struct embedded_file *find(struct str name)
 {
@@ -44,9 +48,13 @@ static bool is_known(const struct exchange *exchange, const char *etag)
 
 static void answer_file(struct api_call *call, const struct embedded_file *file)
 {
-	bool is_cached = is_known(call->exchange, file->etag);
+	const struct str text = str_from(file->text);
+	char etag[ETAG_SIZE];
 	struct buf headers;
+	bool is_cached;
 
+	snprintf(etag, sizeof(etag), "\"%016" PRIx64 "\"", (uint64_t)hash_to_int(text));
+	is_cached = is_known(call->exchange, etag);
 	buf_init(&headers, FILE_HEADERS_MAX);
 	buf_printf(&headers,
 		   "Content-Type: %s\r\nETag: %s\r\nCache-Control: no-cache\r\n"
@@ -54,13 +62,12 @@ static void answer_file(struct api_call *call, const struct embedded_file *file)
 		   "X-Content-Type-Options: nosniff\r\nX-Frame-Options: DENY\r\n"
 		   "Referrer-Policy: no-referrer\r\nCross-Origin-Opener-Policy: same-origin\r\n"
 		   "Cross-Origin-Resource-Policy: same-origin\r\n",
-		   file->type, file->etag);
+		   file->type, etag);
 	if (headers.is_spoiled)
 		exchange_abort(call->exchange);
 	else
 		exchange_answer(call->exchange, is_cached ? 304 : 200, buf_str(&headers),
-				is_cached ? STR("")
-					  : str_of((const char *)file->bytes, file->size));
+				is_cached ? STR("") : text);
 	buf_fini(&headers);
 }
 

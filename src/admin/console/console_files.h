@@ -1,6 +1,6 @@
 /*
  * Files that the admin listener serves as they are, in the program itself: the console's pages and
- * the API's description. The table is made of console/ and docs/ while building (tools/embed).
+ * the API's description.
  */
 #ifndef ADMIN_CONSOLE_FILES_H
 #define ADMIN_CONSOLE_FILES_H
@@ -10,9 +10,7 @@
 struct embedded_file {
 	const char *name; /* "app.js" */
 	const char *type; /* media type */
-	const char *etag; /* quoted */
-	const unsigned char *bytes;
-	size_t size;
+	const char *text;
 };
 
 extern const struct embedded_file embedded_files[];

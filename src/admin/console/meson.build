@@ -1,4 +1,5 @@
 sources += files(
   'api_events.c',
   'api_outcomes.c',
-  'console.c')
+  'console.c',
+  'console_files.c')

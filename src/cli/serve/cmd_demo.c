@@ -1,22 +1,26 @@
 /* counterfoil demo: runs demo.sh, which is embedded so that the one downloaded file is enough. */
 #include "cli/command.h"
 
+#include "base/embed.h"
+
 #include <errno.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-static const char *const script[] = {
-#include "cli/serve/demo_text.h"
-};
+/* clang-format off */
+static const char *const script = EMBED_BEGIN
+#embed "demo.sh"
+	EMBED_END;
+/* clang-format on */
 
 static int run(const struct command_call *call)
 {
 	char program[PATH_MAX];
 
 	if (realpath("/proc/self/exe", program))
-		execl("/bin/sh", "sh", "-c", script[0], "counterfoil", program, (char *)NULL);
+		execl("/bin/sh", "sh", "-c", script, "counterfoil", program, (char *)NULL);
 	command_message("the demo needs /proc and /bin/sh: %s", strerror(errno));
 	return EXIT_NOT_SO;
 }

@@ -1,9 +1,3 @@
-cli_sources += custom_target('demo',
-  input: 'demo.sh',
-  output: 'demo_text.h',
-  command: [files('../../../tools/embed-text'), '@INPUT@'],
-  capture: true)
-
 cli_sources += files(
   'cmd_config.c',
   'cmd_config_accept.c',

@@ -8,18 +8,56 @@
  */
 #include "config/profiles.h"
 
+#include "base/embed.h"
 #include "base/err.h"
 #include "core/nearest.h"
 
 #include <stdio.h>
 
+/* clang-format off */
 static const char *const texts[] = {
-#include "config/profiles/profile_texts.h"
+	EMBED_BEGIN
+#embed "../../../profiles/adyen.yaml"
+	EMBED_END,
+	EMBED_BEGIN
+#embed "../../../profiles/gitea.yaml"
+	EMBED_END,
+	EMBED_BEGIN
+#embed "../../../profiles/github.yaml"
+	EMBED_END,
+	EMBED_BEGIN
+#embed "../../../profiles/gitlab.yaml"
+	EMBED_END,
+	EMBED_BEGIN
+#embed "../../../profiles/jira.yaml"
+	EMBED_END,
+	EMBED_BEGIN
+#embed "../../../profiles/linear.yaml"
+	EMBED_END,
+	EMBED_BEGIN
+#embed "../../../profiles/paypal.yaml"
+	EMBED_END,
+	EMBED_BEGIN
+#embed "../../../profiles/resend.yaml"
+	EMBED_END,
+	EMBED_BEGIN
+#embed "../../../profiles/slack.yaml"
+	EMBED_END,
+	EMBED_BEGIN
+#embed "../../../profiles/square.yaml"
+	EMBED_END,
+	EMBED_BEGIN
+#embed "../../../profiles/stripe.yaml"
+	EMBED_END,
+	EMBED_BEGIN
+#embed "../../../profiles/zendesk.yaml"
+	EMBED_END,
 };
 
-static const char *const baseline[] = {
-#include "config/profiles/baseline_text.h"
-};
+static const char *const baseline = EMBED_BEGIN
+#embed "baseline.txt"
+	EMBED_END;
+/* clang-format on */
 
 enum { BASELINE_LINE_MAX = 256 };
 
@@ -103,7 +141,7 @@ bool profile_baseline_has(struct str profile, struct str entry)
 
 	return snprintf(line, sizeof(line), "\n%.*s %.*s\n", STR_ARG(profile), STR_ARG(entry)) <
 		       (int)sizeof(line) &&
-	       strstr(baseline[0], line);
+	       strstr(baseline, line);
 }
 
 struct str profile_baseline_digest(struct str profile, struct str action)
@@ -111,7 +149,7 @@ struct str profile_baseline_digest(struct str profile, struct str action)
 	char prefix[BASELINE_LINE_MAX];
 
 	snprintf(prefix, sizeof(prefix), "\n%.*s %.*s digest ", STR_ARG(profile), STR_ARG(action));
-	return line_after(baseline[0], prefix);
+	return line_after(baseline, prefix);
 }
 
 struct str profile_target_fields(struct str name)

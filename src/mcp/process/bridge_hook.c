@@ -2,6 +2,7 @@
 #include "mcp/process/wrapper.h"
 
 #include "base/ca_roots.h"
+#include "base/embed.h"
 #include "base/env.h"
 #include "base/hash.h"
 #include "core/text.h"
@@ -16,9 +17,11 @@
 #define DIRECTORY_VARIABLE "MCP_REMOTE_CONFIG_DIR"
 #define ROOTS_VARIABLE	   "NODE_EXTRA_CA_CERTS"
 
-static const char *const hook[] = {
-#include "mcp/process/bridge_hook_text.h"
-};
+/* clang-format off */
+static const char *const hook = EMBED_BEGIN
+#embed "../../../hooks/node/mcp_remote.mjs"
+	EMBED_END;
+/* clang-format on */
 
 /* Of two variables with one name, the later one counts. */
 static struct str value_of(struct str environment, const char *name)
@@ -61,7 +64,7 @@ void mcp_bridge_write_variables(struct str environment, struct str name, struct 
 	/* Node.js loads hooks/node/mcp_remote.mjs from its options, so no file is needed. */
 	buf_printf(out, "NODE_OPTIONS=%.*s%s--import=data:text/javascript;base64,",
 		   STR_ARG(options), options.len ? " " : "");
-	text_append_base64(out, str_from(hook[0]));
+	text_append_base64(out, str_from(hook));
 	buf_append_byte(out, '\0');
 }
 

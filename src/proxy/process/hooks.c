@@ -9,6 +9,7 @@
  */
 #include "proxy/process/hooks.h"
 
+#include "base/embed.h"
 #include "base/file_io.h"
 #include "base/permissions.h"
 #include "proxy/process/roots.h"
@@ -28,32 +29,66 @@
 enum { CONTACTS_BYTES_MAX = 64 * 1024, FIELD_PIPE = 3 };
 enum { LINK_KEPT_S = 7 * 24 * 60 * 60, DEAD_KEPT_S = 60, SWEEP_EVERY_S = 60 };
 
-static const char *const texts[] = {
-#include "proxy/process/hook_texts.h"
+/* clang-format off */
+static const struct {
+	const char *name, *text;
+} hook_files[] = {
+	/* Coverage tools skip that directory. */
+	{"node_modules/hook.cjs", EMBED_BEGIN
+#embed "../../../hooks/node/hook.cjs"
+	EMBED_END},
+	{"sitecustomize.py", EMBED_BEGIN
+#embed "../../../hooks/python/sitecustomize.py"
+	EMBED_END},
+	{"usercustomize.py", EMBED_BEGIN
+#embed "../../../hooks/python/sitecustomize.py"
+	EMBED_END},
+	{"_counterfoil/__init__.py", EMBED_BEGIN
+#embed "../../../hooks/python/_counterfoil/__init__.py"
+	EMBED_END},
+	{"_counterfoil/bundles.py", EMBED_BEGIN
+#embed "../../../hooks/python/_counterfoil/bundles.py"
+	EMBED_END},
+	{"_counterfoil/children.py", EMBED_BEGIN
+#embed "../../../hooks/python/_counterfoil/children.py"
+	EMBED_END},
+	{"_counterfoil/clients.py", EMBED_BEGIN
+#embed "../../../hooks/python/_counterfoil/clients.py"
+	EMBED_END},
+	{"_counterfoil/connections.py", EMBED_BEGIN
+#embed "../../../hooks/python/_counterfoil/connections.py"
+	EMBED_END},
+	{"_counterfoil/deferred.py", EMBED_BEGIN
+#embed "../../../hooks/python/_counterfoil/deferred.py"
+	EMBED_END},
+	{"_counterfoil/event_loops.py", EMBED_BEGIN
+#embed "../../../hooks/python/_counterfoil/event_loops.py"
+	EMBED_END},
+	{"_counterfoil/hosts.py", EMBED_BEGIN
+#embed "../../../hooks/python/_counterfoil/hosts.py"
+	EMBED_END},
+	{"_counterfoil/patching.py", EMBED_BEGIN
+#embed "../../../hooks/python/_counterfoil/patching.py"
+	EMBED_END},
+	{"_counterfoil/resolvers.py", EMBED_BEGIN
+#embed "../../../hooks/python/_counterfoil/resolvers.py"
+	EMBED_END},
+	{"_counterfoil/sockets.py", EMBED_BEGIN
+#embed "../../../hooks/python/_counterfoil/sockets.py"
+	EMBED_END},
+	{"_counterfoil/trust.py", EMBED_BEGIN
+#embed "../../../hooks/python/_counterfoil/trust.py"
+	EMBED_END},
+	{"_counterfoil/tunnels.py", EMBED_BEGIN
+#embed "../../../hooks/python/_counterfoil/tunnels.py"
+	EMBED_END},
+	{"_counterfoil/variables.py", EMBED_BEGIN
+#embed "../../../hooks/python/_counterfoil/variables.py"
+	EMBED_END},
 };
-
-static const char *const hook_files[] = {
-	"node_modules/hook.cjs", /* coverage tools skip that directory */
-	"sitecustomize.py",
-	"usercustomize.py",
-	"_counterfoil/__init__.py",
-	"_counterfoil/bundles.py",
-	"_counterfoil/children.py",
-	"_counterfoil/clients.py",
-	"_counterfoil/connections.py",
-	"_counterfoil/deferred.py",
-	"_counterfoil/event_loops.py",
-	"_counterfoil/hosts.py",
-	"_counterfoil/patching.py",
-	"_counterfoil/resolvers.py",
-	"_counterfoil/sockets.py",
-	"_counterfoil/trust.py",
-	"_counterfoil/tunnels.py",
-	"_counterfoil/variables.py",
-};
+/* clang-format on */
 
 enum { HOOK_FILES = sizeof(hook_files) / sizeof(hook_files[0]) };
-static_assert(sizeof(texts) == sizeof(hook_files), "meson.build lists the same files");
 
 static bool make_own_directory(const char *path)
 {
@@ -113,7 +148,7 @@ static bool write_hooks(struct hooks *hooks)
 
 	hasher_init(&hasher);
 	for (size_t i = 0; i < HOOK_FILES; i++)
-		hasher_add_part(&hasher, str_from(texts[i]));
+		hasher_add_part(&hasher, str_from(hook_files[i].text));
 	version = (uint64_t)hasher_end_number(&hasher);
 	snprintf(hooks->python, sizeof(hooks->python), "%s/%016" PRIx64, hooks->directory, version);
 	snprintf(hooks->node, sizeof(hooks->node), "%s/%016" PRIx64 "/node_modules/hook.cjs",
@@ -124,8 +159,8 @@ static bool write_hooks(struct hooks *hooks)
 			return false;
 	}
 	for (size_t i = 0; i < HOOK_FILES; i++) {
-		snprintf(path, sizeof(path), "%s/%s", hooks->python, hook_files[i]);
-		if (!write_hook(path, str_from(texts[i])))
+		snprintf(path, sizeof(path), "%s/%s", hooks->python, hook_files[i].name);
+		if (!write_hook(path, str_from(hook_files[i].text)))
 			return false;
 	}
 	return true;
@@ -170,7 +205,7 @@ bool hooks_are_intact(const struct hooks *hooks)
 	char path[HOOKS_PATH_SIZE + 64];
 
 	for (size_t i = 0; i < HOOK_FILES; i++) {
-		snprintf(path, sizeof(path), "%s/%s", hooks->python, hook_files[i]);
+		snprintf(path, sizeof(path), "%s/%s", hooks->python, hook_files[i].name);
 		if (access(path, F_OK) != 0)
 			return false;
 	}

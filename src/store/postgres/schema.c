@@ -1,38 +1,50 @@
 /* This release's migrations: the numbered files of schema/, and what each declares. */
 #include "store/postgres/postgres.h"
 
+#include "base/embed.h"
 #include "store/postgres/upgrade.h"
 
 /* The last that release 0.10.0 opens. pg_check_exclusion() adds the columns of migration 7. */
 enum { USABLE_VERSION = 6 };
 
-/* compatibility.sql, and then the file of each version. */
-static const char *const files[] = {
-#include "store/postgres/postgres_schema.h"
-};
+/* clang-format off */
+static const char *const compatibility = EMBED_BEGIN
+#embed "schema/compatibility.sql"
+	EMBED_END;
 
-static const struct pg_migration declarations[] = {
-	{.oldest_release = "0.2.0"},  /* 001 */
-	{.oldest_release = "0.2.0"},  /* 002 */
-	{.oldest_release = "0.2.0"},  /* 003 */
-	{.oldest_release = "0.2.0"},  /* 004 */
-	{.oldest_release = "0.3.0"},  /* 005 */
-	{.oldest_release = "0.4.0"},  /* 006 */
-	{.oldest_release = "0.11.0"}, /* 007 */
+/* Append only: a released migration is never edited. */
+static const struct pg_migration released[] = {
+	{.oldest_release = "0.2.0", .sql = EMBED_BEGIN
+#embed "schema/001_store.sql"
+	EMBED_END},
+	{.oldest_release = "0.2.0", .sql = EMBED_BEGIN
+#embed "schema/002_cluster.sql"
+	EMBED_END},
+	{.oldest_release = "0.2.0", .sql = EMBED_BEGIN
+#embed "schema/003_services.sql"
+	EMBED_END},
+	{.oldest_release = "0.2.0", .sql = EMBED_BEGIN
+#embed "schema/004_migration.sql"
+	EMBED_END},
+	{.oldest_release = "0.3.0", .sql = EMBED_BEGIN
+#embed "schema/005_release_0_3.sql"
+	EMBED_END},
+	{.oldest_release = "0.4.0", .sql = EMBED_BEGIN
+#embed "schema/006_repeat_digests.sql"
+	EMBED_END},
+	{.oldest_release = "0.11.0", .sql = EMBED_BEGIN
+#embed "schema/007_release_0_11.sql"
+	EMBED_END},
 };
+/* clang-format on */
 
-static_assert(sizeof(files) / sizeof(files[0]) == 1 + PG_SCHEMA_VERSION,
-	      "a file of schema/ for each version");
-static_assert(sizeof(declarations) / sizeof(declarations[0]) == PG_SCHEMA_VERSION,
-	      "each migration declares the oldest release that can use its result");
+static_assert(sizeof(released) / sizeof(released[0]) == PG_SCHEMA_VERSION,
+	      "a migration for each version");
 
 void pg_schema_init(struct pg_schema *schema, struct pg_migration *migrations)
 {
-	for (int i = 0; i < PG_SCHEMA_VERSION; i++) {
-		migrations[i] = declarations[i];
-		migrations[i].sql = files[1 + i];
-	}
-	*schema = (struct pg_schema){PG_SCHEMA_VERSION, migrations, files[0]};
+	memcpy(migrations, released, sizeof(released));
+	*schema = (struct pg_schema){PG_SCHEMA_VERSION, migrations, compatibility};
 }
 
 int pg_migrate(struct pg_connection *db, const char *url, struct log *log)
