@@ -39,6 +39,7 @@ import sqlite3
 
 import pytest
 
+from harness.background import end_gateways_below
 from harness.caller import Caller
 from harness.certs import Certificates
 from harness.clock import Clock, RealClock
@@ -107,6 +108,7 @@ def binary():
 def temporary_files(request, tmp_path_factory):
     """Pytest would keep the data directories of the last three runs. Keep them only after a failure."""
     def remove():
+        end_gateways_below(tmp_path_factory.getbasetemp())
         if not request.session.testsfailed and not os.environ.get('COUNTERFOIL_KEEP'):
             shutil.rmtree(tmp_path_factory.getbasetemp(), ignore_errors=True)
 

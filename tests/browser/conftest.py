@@ -10,6 +10,7 @@ import pytest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / 'blackbox'))
 
+from harness.background import end_gateways_below   # noqa: E402
 from harness.gate import BINARY, Gate       # noqa: E402
 from harness.rules import money, needed, ruled, text   # noqa: E402
 from harness.upstream import Upstream       # noqa: E402
@@ -41,6 +42,12 @@ ACTIONS = {
 def binary():
     if not BINARY.is_file():
         pytest.exit(f'{BINARY} is not there: build it, or name it in COUNTERFOIL_BINARY', returncode=2)
+
+
+@pytest.fixture(scope='session', autouse=True)
+def background_gateways(tmp_path_factory):
+    yield
+    end_gateways_below(tmp_path_factory.getbasetemp())
 
 
 @pytest.fixture(scope='session')
