@@ -14,6 +14,7 @@ from servers import installed
 from test_run_runtimes import JARS, JAVA_LIBRARIES
 
 JAVA_CLIENTS = ('HttpURLConnection', 'HttpClient')
+JAVA_VARIABLES = ('JAVA_TOOL_OPTIONS', 'JDK_JAVA_OPTIONS', '_JAVA_OPTIONS')
 WITH_OWN_ENVIRONMENT = {
     'python': [sys.executable, '-c',
                'import subprocess, sys; subprocess.run(sys.argv[1:], env={"JAVA_TOOL_OPTIONS": "-Da=b"})'],
@@ -78,24 +79,26 @@ def test_java(world: World, java: list[object]) -> None:
     assert 'counterfoil:' not in stderr.splitlines()[0]
 
 
-@pytest.mark.parametrize('kind', ['JKS', 'PKCS12'])
-def test_java_keeps_the_users_options_and_roots(world: World, java: list[object], kind: str) -> None:
+@pytest.mark.parametrize('variable, kind', [('JAVA_TOOL_OPTIONS', 'JKS'), *((each, 'PKCS12') for each in JAVA_VARIABLES)])
+def test_java_keeps_the_users_options_and_roots(world: World, java: list[object], variable: str, kind: str) -> None:
     """Only that trust store has the servers' CA, also for the gateway."""
     store = world.shell.home / 'my roots'
     subprocess.run([installed('keytool'), '-importcert', '-noprompt', '-file', world.certs.ca, '-keystore', store,
                     '-storetype', kind, '-storepass', 'their-secret'], check=True, capture_output=True, timeout=SECONDS)
-    world.shell.variables['JAVA_TOOL_OPTIONS'] = (
+    world.shell.variables[variable] = (
         f'-Dmine="a b" -Djavax.net.ssl.trustStore="{store}" -Djavax.net.ssl.trustStoreType={kind} '
         '-Djavax.net.ssl.trustStorePassword=their-secret -Dhttp.nonProxyHosts=localhost|127.*')
     assert world.check(java, JAVA_CLIENTS).write('property', 'mine') == 'a b'
 
 
+@pytest.mark.parametrize('variable', JAVA_VARIABLES)
 def test_java_keeps_the_users_proxy_for_other_hosts(request: pytest.FixtureRequest, world: World,
-                                                    java: list[object]) -> None:
-    """This proxy asks for a password, which shows that it got the request."""
+                                                    java: list[object], variable: str) -> None:
+    """This proxy asks for a password, which shows that it got the request. The last variable's port counts."""
     proxy = UserProxy()
     request.addfinalizer(proxy.stop)
-    world.shell.variables['JAVA_TOOL_OPTIONS'] = ' '.join(
+    world.shell.variables['JAVA_TOOL_OPTIONS'] = '-Dhttp.proxyPort=1'
+    world.shell.variables[variable] = ' '.join(
         f'-D{each}.proxyHost=127.0.0.1 -D{each}.proxyPort={proxy.server_address[1]}' for each in ('http', 'https'))
     client = LineClient(world.shell, java, world.options)
     assert world.write_twice(client, 'HttpClient', [world.named[0], world.others[0]]) == [1, 2]
@@ -111,6 +114,7 @@ def test_children_with_their_own_environment(world: World, java: list[object], p
     world.check([*WITH_OWN_ENVIRONMENT[parent], '/usr/bin/perl', CLIENTS / 'writer.pl'], ('LWP',))
 
 
-def test_java_in_a_nested_run_reaches_the_outer_runs_hosts(world: World, java: list[object]) -> None:
-    world.shell.variables['SSL_CERT_FILE'] = str(world.certs.ca)
+@pytest.mark.parametrize('options', ['', '-Dhttp.nonProxyHosts=localhost|127.*'])
+def test_java_in_a_nested_run_reaches_the_outer_runs_hosts(world: World, java: list[object], options: str) -> None:
+    world.shell.variables.update(SSL_CERT_FILE=str(world.certs.ca), _JAVA_OPTIONS=options)
     world.check(world.shell.argv((*world.shell.declare('inner'), '--host', 'inner.test'), java), ('HttpClient',))

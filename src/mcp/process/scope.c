@@ -113,6 +113,10 @@ void mcp_scope_undo_run(const char *variable, struct buf *out)
 		java_write_users_options(value, out);
 		return;
 	}
+	if (java_is_later_variable(name)) {
+		java_write_later_options(text, out);
+		return;
+	}
 	if (is_run_variable(variable) || (str_starts_with(name, STR(SAVED)) && !value.len))
 		return;
 	if (str_starts_with(name, STR(SAVED)))

@@ -55,8 +55,8 @@ static void limit_waits(int fd)
 static bool is_offered(const char *variable)
 {
 	static const char *const users[] = {
-		"COUNTERFOIL_SAVED_", "PATH=",	     "NO_PROXY=",	  "no_proxy=",
-		"NODE_OPTIONS=",      "PYTHONPATH=", "JAVA_TOOL_OPTIONS="};
+		"COUNTERFOIL_SAVED_", "PATH=",	     "NO_PROXY=",	   "no_proxy=",
+		"NODE_OPTIONS=",      "PYTHONPATH=", "JAVA_TOOL_OPTIONS=", JAVA_LATER_VARIABLES};
 
 	for (char **inherited = environ; *inherited; inherited++) {
 		if (*inherited == variable)

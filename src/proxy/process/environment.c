@@ -197,6 +197,7 @@ static bool write_java_roots(struct environment *environment, struct str ca_pem)
 static bool put_java(struct environment *environment, const struct run_shared *shared,
 		     struct str ca_pem)
 {
+	static const char *const later[] = {JAVA_LATER_VARIABLES};
 	const char *path = NULL;
 	struct buf options;
 	bool is_done;
@@ -214,6 +215,15 @@ static bool put_java(struct environment *environment, const struct run_shared *s
 	buf_append_str(&options, options.len ? STR(" ") : STR(""));
 	java_write_options(shared, path, &options);
 	is_done = !options.is_spoiled && put(environment, JAVA_VARIABLE, buf_str(&options));
+	for (size_t i = 0; is_done && i < sizeof(later) / sizeof(later[0]); i++) {
+		if (!java_may_conflict(str_from(getenv(later[i]))))
+			continue;
+		buf_clear(&options);
+		java_write_later_options(str_from(getenv(later[i])), &options);
+		buf_append_byte(&options, ' ');
+		java_write_options(shared, path, &options);
+		is_done = !options.is_spoiled && put(environment, later[i], buf_str(&options));
+	}
 	buf_fini(&options);
 	return is_done;
 }

@@ -1,12 +1,33 @@
 /* Reads the user's system properties, and writes the run's (see java.h). */
 #include "proxy/process/java.h"
 
+#include "core/text.h"
 #include "proxy/process/java_roots.h"
 
 #include <fnmatch.h>
 #include <stdlib.h>
 
-enum { OPTIONS_MAX = 128 * 1024 };
+enum { OPTIONS_MAX = 3 * 128 * 1024 };
+
+static const char *const later_variables[] = {JAVA_LATER_VARIABLES};
+
+bool java_is_later_variable(struct str name)
+{
+	return str_equal(name, str_from(later_variables[0])) ||
+	       str_equal(name, str_from(later_variables[1]));
+}
+
+bool java_may_conflict(struct str options)
+{
+	return text_contains_nocase(options, STR("proxy")) ||
+	       str_contains(options, STR("trustStore")) || str_contains(options, STR("@"));
+}
+
+void java_write_later_options(struct str options, struct buf *out)
+{
+	buf_append_str(out, str_cut(options, str_index(options, STR(" " JAVA_FIRST))));
+	buf_append_str(out, str_after(str_after(options, STR(" " JAVA_FIRST)), STR(JAVA_LAST)));
+}
 
 void java_write_users_options(struct str options, struct buf *out)
 {
@@ -44,6 +65,10 @@ bool java_property(const char *name, char out[PATH_MAX])
 	out[0] = '\0';
 	buf_init(&users, OPTIONS_MAX);
 	java_write_users_options(str_from(getenv(JAVA_VARIABLE)), &users);
+	for (size_t i = 0; i < sizeof(later_variables) / sizeof(later_variables[0]); i++) {
+		buf_append_byte(&users, ' ');
+		java_write_later_options(str_from(getenv(later_variables[i])), &users);
+	}
 	for (struct str rest = buf_str(&users); rest.len;) {
 		cut_option(&rest, option);
 		if (strncmp(option, start, len) != 0)

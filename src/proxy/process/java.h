@@ -3,6 +3,8 @@
  * JAVA_TOOL_OPTIONS. The run's properties follow the user's and override them, so the listener and
  * the run's trust store take over the user's proxy and roots.
  *
+ * Two later variables override that one, so they end in the run's part too if they may conflict.
+ *
  * The run's part starts with JAVA_FIRST and ends with JAVA_LAST. A JVM prints the variable, so it
  * holds no secret.
  */
@@ -14,6 +16,17 @@
 #define JAVA_VARIABLE "JAVA_TOOL_OPTIONS"
 #define JAVA_FIRST    "-Dcounterfoil.run"
 #define JAVA_LAST     "-Dhttps.proxyHost=127.0.0.1"
+
+/* In the order in which a JVM applies them. */
+#define JAVA_LATER_VARIABLES "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"
+
+bool java_is_later_variable(struct str name);
+
+/* May these options set a proxy or trust store, also through an argument file? */
+bool java_may_conflict(struct str options);
+
+/* Appends a later variable's value exactly as it was before a run added its part. */
+void java_write_later_options(struct str options, struct buf *out);
 
 /* Appends a value of the variable without the run's part. */
 void java_write_users_options(struct str options, struct buf *out);

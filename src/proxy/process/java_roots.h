@@ -7,7 +7,7 @@
 #define JAVA_PASSWORD_PROPERTY "javax.net.ssl.trustStorePassword"
 #define JAVA_PASSWORD	       "changeit" /* of the run's store, as of a JDK's */
 
-/* Appends the certificates of the store in the user's JAVA_TOOL_OPTIONS. False: it names none. */
+/* Appends the certificates of the store in the user's Java variables. False: they name none. */
 bool java_roots_add_users(struct buf *out);
 
 /* Appends those that Java would trust without the run. False: the user's store is unreadable. */
