@@ -1,17 +1,21 @@
 /*
  * Writes the conditions that tell a write's outcome from its response.
  *
- * succeeded_when names one member that every accepted response had, and never a value. It prefers
- * the member that later successes are most likely to have, and errors to lack.
+ * succeeded_when names one member that every accepted response had. It prefers the member that
+ * later successes are most likely to have, and errors to lack. An error has a status too, so that
+ * is the one member whose values it names.
  */
 #include "cli/init/init_file.h"
+#include "core/name_words.h"
+#include "core/path.h"
 #include "core/rules/response.h"
 #include "core/text.h"
+#include "core/token_shape.h"
 #include "drill/search/search.h"
 
 #include <ctype.h>
 
-enum { DEPTH_MAX = 3, MEMBERS_MAX = 256 };
+enum { DEPTH_MAX = 3, MEMBERS_MAX = 256, STATUS_WORD_MAX = 32 };
 
 #define TEXT_POINTER "/content/0/text"
 
@@ -35,6 +39,7 @@ struct choice {
 	struct arena *mem;
 	struct search_sample sample; /* only its request is set */
 	struct str pointer;	     /* the best so far */
+	struct str values;	     /* its test, such as ", in: [paid]"; or empty */
 	int score;
 	enum rank rank;
 	bool is_in_text; /* `results` are the JSON in a tool's text */
@@ -97,10 +102,52 @@ static enum rank rank_of(const struct choice *choice, struct str name,
 	return value->type == JSON_NUMBER ? RANK_MAY_BE_EMPTY : RANK_SET;
 }
 
-/* A deeper member is more likely to be optional, so each level costs more than one rank. */
+/* As YAML. Empty unless it is an integer, or one word that is no token. */
+static struct str status_word(const struct json_value *value, struct arena *mem)
+{
+	int64_t code;
+
+	if (value && value->type == JSON_NUMBER && json_number_to_i64(&value->number, &code))
+		return arena_printf(mem, "%lld", (long long)code);
+	if (!value || value->type != JSON_STRING || value->string.len > STATUS_WORD_MAX ||
+	    str_span(value->string, NAME_LETTERS "0123456789-.") < value->string.len ||
+	    token_shape_matches(value->string))
+		return STR("");
+	return str_from(search_quote(value->string, mem));
+}
+
+/* Empty unless the member is a status or state that was one word in every response. */
+static struct str test_of_status(const struct choice *choice, struct str pointer)
+{
+	struct str list = STR("");
+
+	if (!name_has_ending(path_last_segment(pointer), "*status *state *statuscode"))
+		return STR("");
+	for (size_t i = 0; i < choice->write->accepted_count; i++) {
+		const struct json_value *result = choice->results[i];
+		struct str word =
+			status_word(result ? json_at(result, pointer) : NULL, choice->mem);
+		struct str item = arena_printf(choice->mem, ", %.*s,", STR_ARG(word));
+
+		if (!word.len)
+			return STR("");
+		if (!str_contains(list, item))
+			list = arena_printf(choice->mem, "%.*s%.*s",
+					    STR_ARG(str_cut(list, list.len - !!list.len)),
+					    STR_ARG(item));
+	}
+	return arena_printf(choice->mem, ", in: [%.*s]",
+			    STR_ARG(str_from_index(str_cut(list, list.len - 1), 2)));
+}
+
+/*
+ * A deeper member is more likely to be optional, so each level costs more than one rank. Within a
+ * rank, a status comes first. A business key has another value in each write.
+ */
 static void consider(struct choice *choice, struct str pointer, enum rank rank, int depth)
 {
-	int score = 4 * (int)rank + 5 * (DEPTH_MAX - depth);
+	struct str values = rank < RANK_KEY ? test_of_status(choice, pointer) : STR("");
+	int score = 4 * (int)rank + 5 * (DEPTH_MAX - depth) + (values.len > 0);
 
 	if (!rank || score <= choice->score)
 		return;
@@ -115,6 +162,7 @@ static void consider(struct choice *choice, struct str pointer, enum rank rank, 
 	}
 	choice->rank = rank;
 	choice->pointer = pointer;
+	choice->values = values;
 	choice->score = score;
 }
 
@@ -146,6 +194,12 @@ static void consider_members(struct choice *choice, struct str parent, int depth
 	}
 }
 
+static struct str test_of(const struct choice *choice)
+{
+	return arena_printf(choice->mem, "%.*s%.*s", STR_ARG(choice->pointer),
+			    STR_ARG(choice->values));
+}
+
 /* An error may have `content` too. So its JSON decides, unless structuredContent is as good. */
 static struct str choose_for_tool(struct choice *whole)
 {
@@ -164,8 +218,8 @@ static struct str choose_for_tool(struct choice *whole)
 	for (; text.shown < write->accepted_count; text.shown++)
 		consider_members(&text, STR(""), 0);
 	if (!text.score || (whole->rank >= RANK_KEY && whole->score >= text.score))
-		return whole->pointer;
-	if (text.rank < RANK_KEY)
+		return test_of(whole);
+	if (text.rank < RANK_KEY && !text.values.len)
 		init_note(write,
 			  "warning: the results have no ID, so an error that has %s too counts as "
 			  "a success; check succeeded_when",
@@ -175,7 +229,7 @@ static struct str choose_for_tool(struct choice *whole)
 			  "warning: a result lacks %s, so the file does not count it as a success; "
 			  "check succeeded_when",
 			  text.pointer);
-	return arena_printf(text.mem, TEXT_POINTER ", json: %s", text.pointer.at);
+	return arena_printf(text.mem, TEXT_POINTER ", json: %s", test_of(&text).at);
 }
 
 /* What follows `at:` in the condition. Empty if the responses share no member. */
@@ -194,7 +248,7 @@ static struct str choose_member(const struct init_write *write, struct arena *me
 		consider(&choice, *out_root,
 			 write->request->kind == TRACED_TOOL ? RANK_SET : RANK_MAY_BE_EMPTY, 0);
 	consider_members(&choice, *out_root, 0);
-	return write->request->kind == TRACED_TOOL ? choose_for_tool(&choice) : choice.pointer;
+	return write->request->kind == TRACED_TOOL ? choose_for_tool(&choice) : test_of(&choice);
 }
 
 /* Without a member, a header has to tell a 200 from a sign-in page. */

@@ -144,6 +144,25 @@ def test_success_is_what_every_response_had(user, upstream, responses, pointer):
     assert again.returncode != 0 and '1 replayed' in again.stderr and upstream.effects() == before + 4
 
 
+@pytest.mark.every_case
+@pytest.mark.parametrize('seen, failure, test', [
+    ([{'status': 'SUCCESS'}], {'status': 'FAILED'}, {'at': '/status', 'in': ['SUCCESS']}),
+    ([{'message': 'done', 'jobState': state} for state in ('true', 'in_review')],
+     {'message': 'busy', 'jobState': 'error'}, {'at': '/jobState', 'in': ['true', 'in_review']}),
+    ([{'status': 1}], {'status': 12}, {'at': '/status', 'in': [1]}),
+    ([{'status': 'paid to canary'}], {}, {'at': '/status'}),
+])
+def test_status_is_tested_by_the_values_that_were_seen(user, upstream, seen, failure, test):
+    """The first invoice's success is replayed, and the second one's failure is unknown."""
+    user.api.host, user.variables['API'] = f'127.0.0.1:{upstream.port}', upstream.url
+    upstream.plan('/v1/payments', *(said(each, 200) for each in (seen[0], seen[-1], seen[-1], failure)))
+    before = upstream.effects()
+    user.init(*PROTECT)
+    assert written(user)['actions']['payments']['succeeded_when'] == [{'status': 200, **test}]
+    again = run(user, PAYS_TWO * 2)
+    assert again.returncode != 0 and '1 replayed' in again.stderr and upstream.effects() == before + 4
+
+
 def test_redirect_beside_a_success_is_none(user, upstream):
     """It may lead to a sign-in."""
     user.api.host, user.variables['API'] = f'127.0.0.1:{upstream.port}', upstream.url

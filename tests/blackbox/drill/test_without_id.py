@@ -161,6 +161,20 @@ LIMITED = {'status': 429, 'object': 'error', 'code': 'rate_limited', 'request_id
 PAGE = {'object': 'page', 'id': 'canary', 'request_id': 'r'}
 
 
+@pytest.mark.parametrize('place', ['text', 'structuredContent'])
+def test_failed_status_of_a_tool_is_no_success(user, upstream, place):
+    """The call after the failure is held."""
+    script, rule = WRITES['tool'][0] + '\n', WRITES['tool'][1]
+    user.api.host, user.variables['API'] = f'127.0.0.1:{upstream.port}', upstream.url
+    results = [{'content': [{'type': 'text', 'text': json.dumps(value)}]} if place == 'text' else
+               {'content': [], place: value} for value in ({'status': 'sent'}, {'status': 'failed'})]
+    upstream.plan('/mcp', *(said({'jsonrpc': '2.0', 'id': 1, 'result': result}, 200) for result in results))
+    assert 'no ID' not in user.init('--protect', rule, script=script).stderr
+    assert written(user)['actions']['send']['succeeded_when'][0]['in'] == ['sent']
+    before = upstream.effects()
+    assert 'outcome-unknown' in run(user, script * 2).stdout and upstream.effects() == before + 1
+
+
 @pytest.mark.parametrize('seen, pointer', [
     ([PAGE], '/id'), ([LIMITED, PAGE], '/id'), ([{'object': 'list', 'results': [PAGE]}], '/results/0/id')])
 def test_error_in_a_tools_text_is_no_success(user, upstream, seen, pointer):
