@@ -13,7 +13,6 @@
 #include "gate/background/background.h"
 #include "gate/background/pending_sends.h"
 #include "gate/peers/peers.h"
-#include "gate/upstream/pauses.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -129,16 +128,6 @@ static int64_t longest_idle_ms(const struct gate *gate)
 	return ms;
 }
 
-/* A pause is only in memory, and the next run needs it. */
-static bool has_pause(const struct gate *gate)
-{
-	const struct upstream_pause *pause = pauses_first(gate);
-
-	while (pause && !pause->counters[PAUSE_ACTIVE])
-		pause = pause->next;
-	return pause != NULL;
-}
-
 /* A write that changes its state during the search may be missed, so a change counts too. */
 static bool may_have_pending(struct gate *gate)
 {
@@ -160,7 +149,7 @@ static void check_idle(struct attach_listener *listener, int64_t now_ms)
 	    atomic_load(&gate->is_draining))
 		return;
 	if (find_use(listener, false) || sessions_have_link(listener->admin->sessions) ||
-	    has_pause(gate) || (is_due && may_have_pending(gate)))
+	    (is_due && may_have_pending(gate)))
 		listener->active_ms = now_ms;
 	else if (is_due)
 		attach_idle_stop(listener, false);

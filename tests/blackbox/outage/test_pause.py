@@ -312,8 +312,8 @@ def test_every_entrance_pauses(name, tmp_path, clock, request):
     assert all('paused' in str(run.report) for run in runs)
 
 
-def test_pause_outlasts_an_idle_minute(tmp_path, clock, request):
-    """Runs from cron share it, although their gateway would otherwise have exited."""
+def test_pause_does_not_keep_an_idle_gateway(tmp_path, clock, request):
+    """Runs share it only while their gateway lives."""
     entrance = ENTRANCES['run'](tmp_path, clock, {'pay': BY_INVOICE}, upstream={'pause': True, 'health': '/health'})
     request.addfinalizer(entrance.stop)
     entrance.start()
@@ -322,8 +322,6 @@ def test_pause_outlasts_an_idle_minute(tmp_path, clock, request):
         job.bank.will(LOST)
         job.request(1, invoice=f'lost-{number}')
     entrance.end_clients()
-    for _ in range(2):
-        clock.advance(70)
-        checks = len(job.bank.seen('/health'))
-        eventually(lambda checks=checks: len(job.bank.seen('/health')) > checks)
     assert job.is_refused(None, 'paused').problem == 'not-sent'
+    entrance.end_clients()
+    eventually(lambda: clock.advance(10) or not (entrance.data / 'gate.sock').exists())
