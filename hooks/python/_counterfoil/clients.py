@@ -93,11 +93,15 @@ def origin_on_stack() -> Origin | None:
 
 def is_port_check(sock: Any) -> bool:
     """Whether the program itself connects this socket, not a library that may speak HTTP."""
-    modules = [module for module, _ in callers()]
-    if sock.gettimeout() == 0 and 'asyncio.streams' not in modules:
+    if sock.gettimeout() == 0 and all(module != 'asyncio.streams' for module, _ in callers()):
         return False
-    caller = next((module for module in modules if module.partition('.')[0] not in ('socket', 'asyncio')), '')
-    return not any(word in caller.partition('.')[0] for word in HTTP_PACKAGES)
+    return not is_http_library()
+
+
+def is_http_library() -> bool:
+    packages = (module.partition('.')[0] for module, _ in callers())
+    caller = next((package for package in packages if package not in ('socket', 'asyncio')), '')
+    return any(word in caller for word in HTTP_PACKAGES)
 
 
 def follow(owner: Any, method: str, describe: Callable[[Any, Any], Origin], is_async: bool) -> None:

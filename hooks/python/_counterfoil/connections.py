@@ -4,9 +4,9 @@ from __future__ import annotations
 import os
 import sys
 
-from .clients import SOCKS, Origin, find_origin, is_port_check, read_proxy_request, tunnelled
+from .clients import SOCKS, Origin, find_origin, is_http_library, is_port_check, read_proxy_request, tunnelled
 from .deferred import CLIENT_HELLO, decide, defer, is_web
-from .hosts import LOOPBACK, Run, find_run, is_address, name_of, report_contact, report_direct, runs
+from .hosts import LOOPBACK, WEB_PORTS, Run, find_run, is_address, name_of, report_contact, report_direct, runs
 from .patching import put
 from .resolvers import look_up, own_addresses, patch_resolver, stands_for
 from .sockets import can_replace, is_unused, refusal
@@ -17,7 +17,6 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Any
 
-WEB_PORTS = (80, 443)
 DNS_PORTS = (53, 853)
 asked: dict[int, Any] = {}  # the host that uvloop was given, by the socket's id()
 
@@ -114,6 +113,8 @@ def divert_unknown(sock: Any, host: Any, port: int, tls_name: Any) -> bool:
     origin = Origin(host, port, tls_name)
     name, run = origin.name, find_run(origin.name, port)
     if not run:
+        if name and is_http_library():
+            report_contact(name, port)
         return False
     if tls_name is not None:
         return divert_client(sock, host, origin)

@@ -10,6 +10,7 @@ if TYPE_CHECKING:
 
 DESCRIPTION = os.environ.get('COUNTERFOIL_HOOK', '')
 LOOPBACK = '127.0.0.1'
+WEB_PORTS = (80, 443)
 # Protocols that start with TLS and are not HTTP: mail, LDAP, DNS, FTP, AMQP, Redis, syslog, IRC, MQTT, Kafka, MongoDB.
 OTHER_TLS_PORTS = (465, 993, 995, 636, 853, 990, 5671, 6379, 6380, 6514, 6697, 8883, 9093, 27017)
 CONTACTS_MAX = 256

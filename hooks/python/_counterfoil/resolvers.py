@@ -4,7 +4,7 @@ from __future__ import annotations
 import sys
 
 from .clients import Origin, find_origin
-from .hosts import Address, find_run, is_named, name_of, report_contact
+from .hosts import WEB_PORTS, Address, find_run, is_named, name_of, report_contact
 from .patching import put
 from .variables import users_proxies
 
@@ -71,7 +71,8 @@ def patch_resolver(module: Any) -> None:
         is_client = type in (0, socket.SOCK_STREAM) and not flags & (socket.AI_PASSIVE | socket.AI_NUMERICHOST)
         run = find_run(name, number, is_named(name) and bool(find_origin())) if is_client and number else None
         if is_client and name and number and not run and (name, number) not in users_proxies:
-            report_contact(name, number)
+            if number in WEB_PORTS or find_origin():  # any other may be for mail or a database
+                report_contact(name, number)
         try:
             found = resolve(host, port, family, type, proto, flags)
         except socket.gaierror:

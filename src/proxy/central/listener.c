@@ -10,6 +10,7 @@
 #include "net/activation.h"
 #include "net/files.h"
 #include "proxy/central/sessions.h"
+#include "proxy/process/greeting.h"
 #include "proxy/process/tls_records.h"
 
 #include <errno.h>
@@ -35,6 +36,8 @@ struct arrival {
 	struct central *central;
 	struct loop *loop;
 	int fd;
+	int greeting_check; /* or -1 */
+	int64_t established_ms;
 	uv_poll_t poll;
 	struct loop_timer backoff;
 	int64_t backoff_ms, deadline_ms;
@@ -59,6 +62,8 @@ static int release(struct arrival *it)
 	list_remove(&it->link);
 	it->queue->count--;
 	loop_timer_cancel(&it->backoff);
+	if (it->greeting_check >= 0)
+		close(it->greeting_check);
 	uv_close((uv_handle_t *)&it->poll, on_closed);
 	return it->fd;
 }
@@ -157,6 +162,7 @@ static bool intercept(struct arrival *it, const struct proxy_request *request,
 			   (ssize_t)request->head_len &&
 		   central_send_established(it->fd)) {
 		enqueue(it, &central->listener.admitted, SIZE_MAX); /* their slots limit them */
+		it->established_ms = it->loop->now_ms;
 		await(it, on_first_byte, gate_settings(central->gate)->limits.idle_timeout_ms);
 	} else {
 		end(it);
@@ -266,8 +272,10 @@ static void begin(struct central *central, int fd, const struct sockaddr *peer)
 	struct arrival *it = malloc(sizeof(*it));
 
 	if (it)
-		*it = (struct arrival){
-			.central = central, .loop = &central->gate->control.loop, .fd = fd};
+		*it = (struct arrival){.central = central,
+				       .loop = &central->gate->control.loop,
+				       .fd = fd,
+				       .greeting_check = -1};
 	if (!it || uv_poll_init(&it->loop->uv, &it->poll, fd) != 0) {
 		free(it);
 		close(fd);
@@ -350,6 +358,18 @@ const char *central_listener_open(struct central_listener *listener, struct str 
 	return NULL;
 }
 
+/* True: the client waits for its server to speak first, and has been refused. */
+static bool refuse_other_protocol(struct arrival *it, int64_t now_ms)
+{
+	struct central_tunnels *tunnels = &it->central->tunnels;
+	const struct host *host = &it->handover.destination.host;
+
+	if (it->greeting_check < 0 && now_ms - it->established_ms >= GREETING_AFTER_MS)
+		it->greeting_check =
+			greeting_check(host, &tunnels->egress, &tunnels->greeting_checks);
+	return greeting_refuse(it->greeting_check, it->fd, host);
+}
+
 void central_listener_sweep(struct central_listener *listener, int64_t now_ms)
 {
 	struct gate *gate = list_entry(listener, struct central, listener)->gate;
@@ -363,7 +383,8 @@ void central_listener_sweep(struct central_listener *listener, int64_t now_ms)
 	}
 	list_for_each_entry (struct arrival, it, &listener->admitted.list, link) {
 		if (now_ms >= it->deadline_ms ||
-		    !central_slot_is_valid(it->handover.slot, gate, wall_ms))
+		    !central_slot_is_valid(it->handover.slot, gate, wall_ms) ||
+		    refuse_other_protocol(it, now_ms))
 			end(it);
 	}
 }

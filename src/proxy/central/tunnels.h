@@ -13,6 +13,7 @@ struct central_tunnels {
 	struct egress egress; /* the gateway's own proxy variables */
 	struct list list;
 	struct central_slots slots;
+	atomic_uint greeting_checks;
 	pthread_mutex_t lock; /* of each tunnel's sockets */
 };
 

@@ -9,6 +9,7 @@
  */
 #include "proxy/process/listener.h"
 
+#include "proxy/process/greeting.h"
 #include "proxy/process/java.h"
 #include "proxy/process/procfs.h"
 #include "proxy/process/relay.h"
@@ -32,6 +33,7 @@ enum {
 	STACK_SIZE = 1024 * 1024,
 	HEAD_MS = 10000,
 	FIRST_BYTE_MS = 60000, /* after CONNECT; clients open tunnels ahead of use */
+	GREETING_POLL_MS = 100,
 	LINGER_MS = 1000,
 	SETTLE_MS = 500,
 	GATEWAY_SETTLE_MS = 2000,
@@ -176,13 +178,35 @@ static void relay(struct client *client, enum report_kind direct)
 	tunnel_close(&tunnel);
 }
 
+/* True: the client waits for its server to speak first, and has been refused. */
+static bool refuse_other_protocol(struct client *client, int64_t until_ms)
+{
+	struct proxy_listener *listener = client->listener;
+	const struct host *host = &client->request.host;
+	char name[HOST_TEXT_SIZE];
+	bool is_refused = false;
+	int check;
+
+	if (attach_await(client->fd, GREETING_AFTER_MS))
+		return false;
+	check = greeting_check(host, &listener->link->shared->egress, &listener->greeting_checks);
+	if (check < 0)
+		return false;
+	while (!is_refused && now_ms() < until_ms && !attach_await(client->fd, GREETING_POLL_MS))
+		is_refused = greeting_refuse(check, client->fd, host);
+	close(check);
+	if (is_refused && !atomic_exchange(&listener->has_reported_greeting, true))
+		listener->report(GREETING_REFUSAL, host_write(host, 0, name));
+	return is_refused;
+}
+
 /* Waits for the tunnel's first bytes, and takes the one that a hook may send ahead of them. */
 static bool peek_tunnel(struct client *client)
 {
 	int64_t until_ms = now_ms() + FIRST_BYTE_MS;
 	unsigned char first;
 
-	if (!peek(client, 0, until_ms))
+	if (refuse_other_protocol(client, until_ms) || !peek(client, 0, until_ms))
 		return false;
 	first = (unsigned char)client->head[0];
 	if (!first || first > PROXY_OWN_ALL)

@@ -33,8 +33,8 @@ struct proxy_listener {
 	char secret[2 * PROXY_SECRET_BYTES + 1];
 	char url[128];	       /* for the proxy variables; it holds the secret */
 	char credentials[128]; /* the same secret, as Basic authentication encodes it */
-	atomic_uint connections;
-	atomic_bool has_reported, has_reported_silence;
+	atomic_uint connections, greeting_checks;
+	atomic_bool has_reported, has_reported_silence, has_reported_greeting;
 	struct contacts contacts; /* without being intercepted */
 	struct contacts intercepted;
 	atomic_bool is_contacted[RUN_TARGETS_MAX]; /* by target, even if that failed */

@@ -6,6 +6,7 @@ sources += files(
   'enclosing.c',
   'environment.c',
   'git_roots.c',
+  'greeting.c',
   'hooks.c',
   'java.c',
   'java_roots.c',

@@ -4,7 +4,7 @@
 
 #include "base/str.h"
 
-enum { TLS_HANDSHAKE = 22, TLS_HEADER_SIZE = 5 };
+enum { TLS_ALERT = 21, TLS_HANDSHAKE = 22, TLS_HEADER_SIZE = 5 };
 
 /* Starts as zero. */
 struct tls_records {
