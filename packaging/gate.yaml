@@ -20,7 +20,6 @@ undeclared: keyed
 upstreams:
   default:
     url: http://127.0.0.1:9000
-    timeout: 10m   # a slower write gets 504, and its outcome is unknown
     # Repeated 5xx pause new writes. Name a path that fails when the API does:
     # health: /health
     # After a 5xx or a lost response, a retry waits for an operator. If the API itself

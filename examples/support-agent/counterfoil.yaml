@@ -10,19 +10,15 @@ upstreams:
   default:
     url: "http://127.0.0.1:9201"
     preserve_host: true
-    timeout: 10m
   api2:
     url: "http://127.0.0.1:9202"
     preserve_host: true
-    timeout: 10m
   api3:
     url: "http://127.0.0.1:9203"
     preserve_host: true
-    timeout: 10m
   api4:
     url: "http://127.0.0.1:9204"
     preserve_host: true
-    timeout: 10m
 
 mcp_servers:
   gitlab:   # counterfoil mcp --name
@@ -50,7 +46,6 @@ actions:
       values: '[A-Z0-9-]{1,64}'   # like those that the search found
       settle: 2m   # how long a write can take to appear
     finish: 10m   # the gateway sends a missing write, even if its client has gone
-    timeout: 4m   # so that finish has time after a request hangs
   messages:
     route: POST /v1/messages
     upstream: api2
@@ -77,7 +72,6 @@ actions:
       values: '[a-z]{1,64}'   # like those that the search found
       settle: 2m   # how long a write can take to appear
     finish: 10m   # the gateway sends a missing write, even if its client has gone
-    timeout: 4m   # so that finish has time after a request hangs
   emails:
     route: POST /v1/emails
     upstream: api3

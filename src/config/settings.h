@@ -142,6 +142,7 @@ struct settings_upstream {
 	struct str name;	    /* its key under `upstreams` */
 	struct settings_url url;    /* where it is */
 	int64_t timeout_ms;	    /* from the connection's start to the answer's last byte */
+	bool has_timeout;	    /* it applies to all of its writes, unlike the default */
 	int64_t connect_timeout_ms; /* name, connection and TLS handshake */
 	struct str ca_file;	    /* PEM roots to trust; empty: the system's */
 	bool verify;		    /* check its certificate and name */
@@ -192,6 +193,17 @@ static inline const struct settings_url *
 upstream_first_url(const struct settings_upstream *upstream)
 {
 	return upstream->moved_from.text.len ? &upstream->moved_from : &upstream->url;
+}
+
+/* `finish` counts from the first send, so one that hangs must leave time for another. */
+static inline int64_t upstream_timeout_ms(const struct settings_upstream *upstream,
+					  const struct action *action)
+{
+	int64_t half_ms = action ? (action->finish_ms - action->probe.settle_ms) / 2 : 0;
+
+	return !upstream->has_timeout && half_ms > 0 && half_ms < upstream->timeout_ms
+		       ? half_ms
+		       : upstream->timeout_ms;
 }
 
 /* What its budgets belong to. */

@@ -19,6 +19,7 @@
 #include "gate/query.h"
 
 enum { FIRST_LOOK_MS = 1000 }; /* a service that was just lost sight of has a moment */
+enum { SHORT_TIMEOUT_MS = 30 * 1000 };
 
 static bool is_write(struct str method)
 {
@@ -507,10 +508,32 @@ int64_t policy_first_look_ms(const struct policy *policy)
 	return may_resend ? FIRST_LOOK_MS : 0;
 }
 
+bool policy_has_timeout(const struct policy *policy)
+{
+	return policy->timeout_ms || policy_upstream(policy)->has_timeout;
+}
+
 int64_t policy_timeout_ms(const struct policy *policy)
 {
-	return policy->timeout_ms ? policy->timeout_ms
-				  : policy->settings->upstreams[policy->upstream].timeout_ms;
+	if (policy->timeout_ms)
+		return policy->timeout_ms;
+	if (policy_has_downstream_key(policy) && !policy_has_timeout(policy))
+		return SHORT_TIMEOUT_MS;
+	return upstream_timeout_ms(policy_upstream(policy), policy->action);
+}
+
+int64_t policy_wait_ms(const struct policy *policy)
+{
+	return policy_has_timeout(policy) ? policy_timeout_ms(policy) : SHORT_TIMEOUT_MS;
+}
+
+const char *policy_timeout_detail(const struct policy *policy, int64_t timeout_ms,
+				  struct arena *mem)
+{
+	return arena_printf(mem, "The response took longer than the %s's `timeout` of %g s.",
+			    policy->action && policy->action->timeout_ms ? "action" : "upstream",
+			    (double)timeout_ms / 1000)
+		.at;
 }
 
 struct str policy_action_name(const struct policy *policy)

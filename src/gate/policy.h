@@ -142,8 +142,19 @@ bool policy_keeps_request(const struct policy *policy);
  */
 int64_t policy_first_look_ms(const struct policy *policy);
 
-/* How long one sending of it may take. */
+/* Does its file or profile set a timeout? */
+bool policy_has_timeout(const struct policy *policy);
+
+/* How long one send may take. The default is short with a downstream key, which allows a resend. */
 int64_t policy_timeout_ms(const struct policy *policy);
+
+/* The limit of waits that are no write's own send: the timeout if one is set, or else a short one.
+ */
+int64_t policy_wait_ms(const struct policy *policy);
+
+/* The sentence for a 504 after `timeout_ms`. NULL without memory. */
+const char *policy_timeout_detail(const struct policy *policy, int64_t timeout_ms,
+				  struct arena *mem);
 
 /* Does it take events that come in from a service? */
 bool policy_is_inbox(const struct policy *policy);

@@ -322,6 +322,12 @@ int64_t call_be_patient(struct call *call)
 	return left_ms;
 }
 
+void call_leave_queue(struct call *call)
+{
+	if (!call->is_held && !list_is_empty(&call->patience.link))
+		loop_timer_start(call->client->loop, &call->patience, 0);
+}
+
 void call_cancel(struct call *call)
 {
 	if (call->is_ending || list_is_empty(&call->link))
@@ -390,6 +396,11 @@ int client_new(struct loop *loop, const struct client_settings *settings, struct
 size_t client_max_connections(const struct client *client)
 {
 	return client->settings.max_connections;
+}
+
+bool client_has_queue(const struct client *client)
+{
+	return !list_is_empty(&client->waiting);
 }
 
 void client_give_up(struct client *client)

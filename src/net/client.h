@@ -139,6 +139,9 @@ int client_new(struct loop *loop, const struct client_settings *settings, struct
 
 size_t client_max_connections(const struct client *client);
 
+/* Does a call wait for a connection? */
+bool client_has_queue(const struct client *client);
+
 /*
  * Cancel every call that is under way or waits its turn, and each that is started later, so that
  * nothing leaves any more. Not inside an event.
@@ -172,6 +175,9 @@ void call_resume(struct call *call);
  * timeout; 0 if it had none.
  */
 int64_t call_be_patient(struct call *call);
+
+/* If it still waits for a connection, it ends as one that had no turn. `done` comes later. */
+void call_leave_queue(struct call *call);
 
 /* End it now; `done` comes later with what is certain. */
 void call_cancel(struct call *call);

@@ -151,8 +151,6 @@ static void write_upstream(const struct draft *draft, const struct entry *upstre
 		buf_printf(draft->out, "    profile: %s\n", request->profile.at);
 	buf_printf(draft->out, "    preserve_host: true\n%s",
 		   draft->all->is_same_user ? SAME_USER : "");
-	if (!request->profile.len)
-		buf_printf(draft->out, "    timeout: 10m\n");
 	write_list(draft, upstream, "graphql", "each mutation is a write of its own");
 	write_list(draft, upstream, "reads", "these change nothing");
 }

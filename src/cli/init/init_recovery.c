@@ -9,35 +9,12 @@
 #include "config/settings/values.h"
 #include "core/rules/inquiry.h"
 
-#include <sys/param.h>
-
 #define SUGGESTED   INIT_FINISH_SUGGESTED
 #define TRY_ANOTHER "keep this rule, or try another --search (docs/reference/probes.md)"
 #define ADD_FINISH                                                                                 \
 	"a missing write is made only if its client retries. Unless a late one can do harm, add "  \
 	"--finish " SUGGESTED
-enum {
-	SUGGESTED_MS = 10 * 60 * 1000,
-	UPSTREAM_TIMEOUT_S = 10 * 60, /* that init writes without a profile */
-	TIMEOUT_MIN_S = 30,
-};
-
-/* The deadline counts from the first attempt, so one that hangs must leave time for another. */
-static void write_timeout(const struct init_write *write, struct buf *out)
-{
-	int64_t finish_ms = 0, settle_ms = 0, seconds;
-
-	if (write->request->profile.len || !value_duration(write->rule.finish, &finish_ms) ||
-	    !value_duration(STR(INIT_SETTLE), &settle_ms))
-		return;
-	seconds = MAX((finish_ms - settle_ms) / 2000, TIMEOUT_MIN_S);
-	if (seconds < UPSTREAM_TIMEOUT_S)
-		buf_printf(
-			out,
-			"    timeout: %lld%s   # so that finish has time after a request hangs\n",
-			(long long)(seconds % 60 ? seconds : seconds / 60),
-			seconds % 60 ? "s" : "m");
-}
+enum { SUGGESTED_MS = 10 * 60 * 1000 };
 
 bool init_recovery_write_finish(const struct init_writes *all, const struct init_write *write,
 				enum search_proof proof, struct arena *mem, struct buf *out)
@@ -49,7 +26,6 @@ bool init_recovery_write_finish(const struct init_writes *all, const struct init
 		   "    finish: %.*s   # the gateway sends a missing write, even if its client has "
 		   "gone\n",
 		   STR_ARG(write->rule.finish));
-	write_timeout(write, out);
 	if (proof != SEARCH_PROVED_BOTH && !write->request->has_probe)
 		wrong = proof ? "its search cannot prove that a write is absent"
 			      : "it has no probe that could prove a write absent";

@@ -180,7 +180,6 @@ static const char starter[] =
 	"upstreams:\n"
 	"  default:\n"
 	"    url: http://127.0.0.1:9000   # your API\n"
-	"    timeout: 10m                 # a slower write gets 504, and its outcome is unknown\n"
 	"    # Repeated 5xx pause new writes. Name a path that fails when the API does:\n"
 	"    # health: /health\n"
 	"    # To replay a retry that has a renewed access token, instead of refusing it:\n"

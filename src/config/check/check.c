@@ -417,6 +417,7 @@ void check_upstream(struct reading *reading, struct settings_upstream *upstream,
 			   key->place.line ? "add url: http://HOST:PORT"
 					   : "give the address of your server with --upstream URL",
 			   "the upstream %s has no url", upstream->name.at);
+	upstream->has_timeout = timeout != NULL;
 	if (!connect && is_longer)
 		upstream->connect_timeout_ms = upstream->timeout_ms;
 	if (connect && !connect->is_refused && !(timeout && timeout->is_refused) && is_longer)

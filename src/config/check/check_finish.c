@@ -1,6 +1,8 @@
 /* Rejects `finish` where the gateway could not send a missing write, or would send it twice. */
 #include "config/check/check_part.h"
 
+enum { SHORT_TIMEOUT_MS = 15 * 1000 };
+
 static void reject(struct reading *reading, const struct action_draft *draft, const char *what,
 		   const char *fix)
 {
@@ -28,13 +30,28 @@ static void check_exclusions(struct reading *reading, const struct action_draft 
 		       "remove finish, or set rejects_repeat: never");
 }
 
-static int64_t timeout_ms(const struct reading *reading, const struct action *action)
+static void check_timeout(struct reading *reading, const struct action_draft *draft)
 {
-	const struct settings *settings = reading->settings;
+	const struct action *action = &draft->action;
+	const struct settings_upstream *upstream;
+	int64_t left_ms = action->finish_ms - action->probe.settle_ms, timeout_ms;
 
-	return action->timeout_ms || action->upstream >= settings->upstream_count
-		       ? action->timeout_ms
-		       : settings->upstreams[action->upstream].timeout_ms;
+	if (action->upstream >= reading->settings->upstream_count)
+		return;
+	upstream = &reading->settings->upstreams[action->upstream];
+	timeout_ms =
+		action->timeout_ms ? action->timeout_ms : upstream_timeout_ms(upstream, action);
+	if (!action->timeout_ms && !upstream->has_timeout && timeout_ms <= SHORT_TIMEOUT_MS)
+		reading_warn(reading, draft_place(draft, "finish"),
+			     "raise finish, or give the action a timeout",
+			     "finish of %s leaves a timeout of only %g s", action->name.at,
+			     (double)timeout_ms / 1000);
+	else if (left_ms <= timeout_ms)
+		reading_warn(reading, draft_place(draft, "finish"),
+			     "raise finish, or give the action a shorter timeout",
+			     "finish of %s ends before timeout and probe.settle have passed, so a "
+			     "request that hangs is never sent again",
+			     action->name.at);
 }
 
 static void check_probe(struct reading *reading, const struct action_draft *draft)
@@ -56,12 +73,8 @@ static void check_probe(struct reading *reading, const struct action_draft *draf
 		reject(reading, draft,
 		       "must be longer than probe.settle, before which no write is sent again",
 		       "raise finish; probe.settle is 2m by default");
-	else if (action->finish_ms - action->probe.settle_ms <= timeout_ms(reading, action))
-		reading_warn(reading, draft_place(draft, "finish"),
-			     "raise finish, or give the action a shorter timeout",
-			     "finish of %s ends before timeout and probe.settle have passed, so a "
-			     "request that hangs is never sent again",
-			     action->name.at);
+	else
+		check_timeout(reading, draft);
 }
 
 static void check_duration(struct reading *reading, const struct action_draft *draft)

@@ -171,9 +171,6 @@ static int write_document(struct import *import, struct buf *out)
 	if (r == 0)
 		r = write_upstream(import, out);
 	if (r == 0)
-		r = buf_append_str(out, STR("    timeout: 10m   # a slower write gets 504, and its "
-					    "outcome is unknown\n"));
-	if (r == 0)
 		r = import_select_writes(import);
 	if (r == 0 && !import->write_count)
 		return refuse(import, "nothing was imported: the document has no write operations",

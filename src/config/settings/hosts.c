@@ -327,7 +327,7 @@ void check_hosts(struct reading *reading)
 }
 
 /* The client sets the real limit: a request that worked without the gateway must not time out. */
-enum { TIMEOUT_MS = 10 * 60 * 1000, CONNECT_TIMEOUT_MS = 60 * 1000 };
+enum { CONNECT_TIMEOUT_MS = 60 * 1000 };
 
 static int fill(struct reading *reading, struct settings_upstream *upstream, struct str url)
 {
@@ -340,7 +340,7 @@ static int fill(struct reading *reading, struct settings_upstream *upstream, str
 	upstream->is_implicit = true;
 	upstream->preserve_host = true;
 	upstream->auth_check = STR("none");
-	upstream->timeout_ms = TIMEOUT_MS;
+	upstream->has_timeout = true;
 	upstream->connect_timeout_ms = CONNECT_TIMEOUT_MS;
 	return 0;
 }

@@ -242,6 +242,7 @@ int append_mcp_upstreams(struct settings *settings)
 		entry->accounts =
 			server->is_remote ? all[server->upstream].accounts : server->accounts;
 		entry->timeout_ms = server->timeout_ms;
+		entry->has_timeout = true;
 		entry->max_connections = SERVER_CALLS_MAX;
 	}
 	return 0;

@@ -64,11 +64,13 @@ const struct setting setting_upstream_rows[] = {
 	{.name = UPSTREAM_PREFIX "timeout",
 	 .kind = KIND_DURATION,
 	 .at = IN_UPSTREAM(timeout_ms),
-	 .default_value = "30s",
+	 .default_value = "10m",
 	 .range = "10ms to 1h",
 	 .help = "Timeout for one upstream request, from connecting to the last byte of the "
 		 "response, or for each gap in a streamed response. A write that times out after "
-		 "being sent has an unknown outcome."},
+		 "being sent has an unknown outcome. Unless it is set, a write with a "
+		 "downstream_key gets 30s, and one with finish at most half of what finish leaves "
+		 "after probe.settle."},
 	{.name = UPSTREAM_PREFIX "connect_timeout",
 	 .kind = KIND_DURATION,
 	 .at = IN_UPSTREAM(connect_timeout_ms),

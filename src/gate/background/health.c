@@ -1,5 +1,6 @@
 /*
- * Tests each paused upstream once a second, and announces the start and end of its pause.
+ * Tests each paused upstream once a second, and announces the start and end of its pause. It also
+ * tests one whose writes are overdue.
  *
  * Checks overlap, so that one that hangs does not hide a recovery. The newest result counts.
  */
@@ -23,6 +24,7 @@ struct health_check {
 	struct upstream_pause *pause;
 	struct generation *generation;
 	int64_t began_ms;
+	bool has_path; /* the user has named one that fails when the upstream does */
 	struct call call;
 	char headers[PAUSE_HOST_SIZE + 64];
 };
@@ -38,6 +40,8 @@ static void note_result(struct call *call)
 	if (check->began_ms >= pause->changed_ms && check->began_ms >= pause->result_ms) {
 		pause->breaker.health = passes ? HEALTH_PASSING : HEALTH_FAILING;
 		pause->result_ms = check->began_ms;
+		pause->is_check_silent = check->has_path ? !passes : !call->answer.status;
+		pause->checked_ms = call->had_no_turn ? 0 : check->generation->home->loop->now_ms;
 	}
 	pthread_mutex_unlock(&pause->lock);
 }
@@ -69,8 +73,10 @@ static void start_check(struct lane *lane, struct upstream_pause *pause, int64_t
 	if (!check)
 		return;
 	pause->check_ms = now_ms;
-	*check = (struct health_check){
-		.pause = pause, .generation = lane->generation, .began_ms = now_ms};
+	*check = (struct health_check){.pause = pause,
+				       .generation = lane->generation,
+				       .began_ms = now_ms,
+				       .has_path = upstream->health.len > 0};
 	snprintf(check->headers, sizeof(check->headers),
 		 "Host: %.*s\r\nUser-Agent: counterfoil\r\n",
 		 STR_ARG(pause->host[0] ? str_from(pause->host) : upstream->url.authority));
@@ -113,6 +119,14 @@ static void announce(struct background *background, struct upstream_pause *pause
 		notifier_send(&background->notifier, &pause->notice);
 }
 
+static bool is_check_due(const struct upstream_pause *pause, int64_t now_ms)
+{
+	if (!pause->breaker.paused_count)
+		return now_ms < pause->check_until_ms &&
+		       (!pause->check_ms || now_ms - pause->check_ms >= PAUSE_CHECK_EVERY_MS);
+	return pause->check_ms < pause->changed_ms || now_ms - pause->check_ms >= CHECK_EVERY_MS;
+}
+
 static void review(struct background *background, struct upstream_pause *pause)
 {
 	struct lane *lane = lane_find(background, str_from(pause->name));
@@ -125,8 +139,7 @@ static void review(struct background *background, struct upstream_pause *pause)
 		pause->breaker.health = HEALTH_UNKNOWN;
 	else if (!lane->generation->settings->upstreams[lane->index].pause)
 		breaker_expire(&pause->breaker, INT64_MAX);
-	else if (pause->breaker.paused_count && (pause->check_ms < pause->changed_ms ||
-						 now_ms - pause->check_ms >= CHECK_EVERY_MS))
+	if (lane && lane->is_declared && is_check_due(pause, now_ms))
 		start_check(lane, pause, now_ms);
 	announce(background, pause, now_ms);
 	pause_unlock(background->gate, pause);
@@ -137,7 +150,8 @@ void health_look(struct background *background)
 	for (struct upstream_pause *pause = pauses_first(background->gate);
 	     pause && !background->is_draining; pause = pause->next) {
 		if (!pause->counters[PAUSE_ACTIVE] && pause->notice.event != NOTICE_PAUSED &&
-		    !pause->notice.due_ms)
+		    !pause->notice.due_ms &&
+		    pause->check_until_ms <= background->station.loop.now_ms)
 			continue;
 		review(background, pause);
 		loop_timer_start(&background->station.loop, &background->health_timer, TICK_MS);

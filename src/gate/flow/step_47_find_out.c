@@ -19,7 +19,7 @@ static int64_t longest_ms(const struct request *request)
 {
 	const struct action *action = request->policy.action;
 
-	return policy_timeout_ms(&request->policy) + (action ? action->probe.timeout_ms : 0) +
+	return policy_wait_ms(&request->policy) + (action ? action->probe.timeout_ms : 0) +
 	       FIND_OUT_SPARE_MS;
 }
 

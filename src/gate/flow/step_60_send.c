@@ -41,6 +41,11 @@ static void forwarded(struct forward *forward)
 	flow_wake(request);
 }
 
+static bool has_left(const struct forward *forward)
+{
+	return request_has_left(forward->owner);
+}
+
 enum step step_send_start(struct request *request)
 {
 	const struct buf *lines = request_lines(request);
@@ -66,6 +71,7 @@ enum step step_send_start(struct request *request)
 		.ticket = request->ticket,
 		.owner = request,
 		.done = forwarded,
+		.has_left = has_left,
 		.overflow = request->face->stream ? overflow : NULL,
 		.observe = request->face->stream ? step_stream_observe : NULL,
 	};

@@ -13,6 +13,8 @@
 
 #include "gate/upstream/success.h"
 
+#include <sys/param.h>
+
 enum { HELD_MAX = 4 * 1024 * 1024 }; /* of a larger record, only the end is held back */
 enum { ABANDONED_TIMEOUTS = 10 };    /* how long a stream may go on without its client */
 enum { BUFFERED_MS = 250 };
@@ -144,7 +146,8 @@ static bool stream_data(struct request *request, struct str piece)
 {
 	if ((request->is_gone || request->is_answered) && list_is_empty(&request->abandoned.link))
 		loop_timer_start(request->loop, &request->abandoned,
-				 ABANDONED_TIMEOUTS * policy_timeout_ms(&request->policy));
+				 MAX(policy_timeout_ms(&request->policy),
+				     ABANDONED_TIMEOUTS * policy_wait_ms(&request->policy)));
 	if (request->is_full)
 		return false;
 	pass_on(request, piece);

@@ -216,12 +216,15 @@ static enum step tell_given_up(struct request *request)
 			       request->given_up.at);
 }
 
-/* NULL unless the upstream did respond. */
+/* NULL unless the upstream did respond, or exceeded its timeout. */
 static const char *why_unusable(const struct forward *forward)
 {
 	bool has_responded =
 		forward->sending == SENDING_ANSWERED || forward->failure_code == NET_HEAD_TOO_LARGE;
 
+	if (forward->call.is_timed_out)
+		return policy_timeout_detail(forward->policy, forward->call.timeout_ms,
+					     forward->mem);
 	return has_responded ? forward->failure : NULL;
 }
 

@@ -111,7 +111,7 @@ static void upload_end(struct exchange *exchange, const struct http_refusal *ref
 	if (pass->record)
 		pass_record_begin(pass->record);
 	if (exchange->is_switched) /* half-closed: only the upstream's last words are awaited */
-		pass->call.timeout_ms = policy_timeout_ms(&pass->policy);
+		pass->call.timeout_ms = policy_wait_ms(&pass->policy);
 	if (pass->is_call_open)
 		call_resume(&pass->call);
 }
@@ -213,7 +213,7 @@ static void sweep(struct loop_sweeper *sweeper, int64_t now_ms)
 	if (now_ms < pass->due_ms && !(is_tunnel && pass->worker->is_draining))
 		return;
 	if (!pass->call.answer.status && !receipt_has_left(pass->exchange))
-		return; /* see pass_recorded() */
+		return; /* only the timeout ends a call whose client waits */
 	if (is_tunnel && !pass->worker->is_draining && may_keep_tunnel(pass))
 		pass->due_ms = now_ms + TUNNEL_CHECK_MS;
 	else
@@ -352,6 +352,14 @@ static enum problem problem_of(const struct pass *pass, enum sending sending)
 	return pass->call.is_timed_out ? PROBLEM_UPSTREAM_TIMEOUT : PROBLEM_UPSTREAM_FAILED;
 }
 
+static const char *detail_of(const struct pass *pass, enum sending sending)
+{
+	if (problem_of(pass, sending) == PROBLEM_UPSTREAM_TIMEOUT)
+		return policy_timeout_detail(&pass->policy, pass->call.timeout_ms,
+					     &pass->exchange->mem);
+	return pass->failure ? pass->failure : pass->call.reason;
+}
+
 static void end_response(struct pass *pass)
 {
 	struct exchange *exchange = pass->exchange;
@@ -396,8 +404,7 @@ static void end_exchange(struct pass *pass, enum sending sending)
 	else if (pass->is_upload_broken)
 		pass_answer_problem(pass, PROBLEM_REQUEST_MALFORMED, exchange->body_refusal.detail);
 	else
-		pass_answer_problem(pass, problem_of(pass, sending),
-				    pass->failure ? pass->failure : call->reason);
+		pass_answer_problem(pass, problem_of(pass, sending), detail_of(pass, sending));
 }
 
 static void on_recorded(void *owner, const struct report_item *line)
@@ -479,7 +486,8 @@ static void start_call(struct pass *pass)
 		.has_body = request->framing == HTTP_LENGTH || exchange_is_collected(exchange),
 		.is_streamed = exchange_has_body(exchange) && !exchange_is_collected(exchange),
 		.body_length = request->framing == HTTP_LENGTH ? (int64_t)request->length : -1,
-		.timeout_ms = pass->policy.timeout_ms,
+		.timeout_ms = pass->policy.timeout_ms ? pass->policy.timeout_ms
+						      : policy_upstream(&pass->policy)->timeout_ms,
 		.upgrade = pass->wants_tunnel ? STR("websocket") : STR(""),
 	};
 	if (pass->call.is_streamed) {
@@ -491,6 +499,7 @@ static void start_call(struct pass *pass)
 					       pass->request_id);
 	pass_report_begin(&pass->report);
 	pass->is_call_open = true;
+	loop_add_sweeper(exchange->loop, &pass->sweeper);
 	if (tap)
 		tap->before_call(tap, &(struct tapped_call){.call = &pass->call,
 							    .headers = buf_str(&pass->call_headers),
@@ -524,6 +533,7 @@ static struct pass *admit(struct worker *worker, struct exchange *exchange,
 	pass->exchange = exchange;
 	pass->report = (struct pass_report){
 		.exchange = exchange, .policy = &pass->policy, .is_write = access == ACCESS_WRITE};
+	pass->due_ms = exchange->loop->now_ms + policy_wait_ms(&pass->policy);
 	pass->sweeper.sweep = sweep;
 	list_init(&pass->sweeper.link);
 	buf_init(&pass->upload, PASS_UPLOAD_MAX);
@@ -569,19 +579,14 @@ void pass_begin(struct worker *worker, struct exchange *exchange, const struct a
 void pass_recorded(struct worker *worker, struct exchange *exchange, const struct action *action)
 {
 	struct pass *pass = admit(worker, exchange, action, ACCESS_WRITE);
-	int64_t timeout_ms;
 
 	if (!pass)
 		return;
-	timeout_ms = policy_timeout_ms(&pass->policy);
 	pass->report.is_recorded = true;
 	if (exchange->adoption && !action)
-		pass->policy.timeout_ms =
-			MAX(timeout_ms, pass->policy.settings->limits.stream_timeout_ms);
+		pass->policy.timeout_ms = MAX(policy_upstream(&pass->policy)->timeout_ms,
+					      pass->policy.settings->limits.stream_timeout_ms);
 	start_call(pass);
-	pass->due_ms = exchange->loop->now_ms + timeout_ms;
-	if (pass->is_call_open)
-		loop_add_sweeper(exchange->loop, &pass->sweeper);
 }
 
 void pass_message(struct worker *worker, struct exchange *exchange, enum access access,

@@ -35,10 +35,10 @@ struct pass {
 	bool is_upload_over, is_upload_broken, is_full, is_call_open, is_finished;
 	enum delivery delivery;
 	struct caller caller;
-	struct loop_sweeper sweeper; /* from the response's head until the call is done */
-	int64_t due_ms;		     /* monotonic: a stream's end, or a tunnel's next check */
-	const char *failure;	     /* why the response was rejected; or NULL */
-	bool wants_tunnel;	     /* it counts in worker->tunnels */
+	struct loop_sweeper sweeper; /* while the call is open */
+	int64_t due_ms; /* monotonic: an abandoned call's or stream's end, or a tunnel's check */
+	const char *failure; /* why the response was rejected; or NULL */
+	bool wants_tunnel;   /* it counts in worker->tunnels */
 	struct stream_share tunnel_share;
 	struct str path; /* of a tunnel; normalised, or empty if it cannot be */
 	struct pass_report report;

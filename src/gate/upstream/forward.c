@@ -59,6 +59,7 @@ static bool observe(struct forward *forward, struct str piece)
 
 void forward_head(struct forward *forward)
 {
+	overdue_stop(forward);
 	forward->transport->classify(forward);
 	forward->is_observed = forward->event == EVENT_SUCCEEDED;
 	if (forward->status < 400) /* a long stream must not keep others paused */
@@ -253,6 +254,9 @@ static void write_error_headers(struct forward *forward)
 
 void forward_done(struct forward *forward, enum sending sending)
 {
+	overdue_stop(forward);
+	if (forward->overdue.is_given_up)
+		forward->failure = "the upstream hung, and no client was waiting for its response";
 	loop_timer_cancel(&forward->backpressure.retry);
 	backpressure_drop_deadline(&forward->backpressure);
 	if (forward->backpressure.has_timed_out && sending != SENDING_ANSWERED) {
@@ -320,6 +324,7 @@ void forward_start(struct generation *generation, struct forward *forward)
 				     : transport_of(generation, forward->policy->upstream);
 	if (!marking_apply(forward))
 		forward->transport = &transport_none;
+	overdue_start(forward, generation->home->loop);
 	forward->transport->start(generation, forward);
 }
 

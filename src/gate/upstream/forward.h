@@ -17,6 +17,7 @@
 #include "gate/credential/credential.h"
 #include "gate/policy.h"
 #include "gate/upstream/backpressure.h"
+#include "gate/upstream/overdue.h"
 #include "http/sse.h"
 #include "store/store.h"
 
@@ -42,6 +43,7 @@ struct forward {
 	struct pause_ticket *ticket;	     /* see pauses.h; or NULL */
 	void *owner;
 	void (*done)(struct forward *forward);
+	bool (*has_left)(const struct forward *forward); /* its client; NULL: it has none */
 	/* The answer does not fit: this piece and what follows comes here, as in call_events.data.
 	 * NULL: they are digested and dropped. */
 	bool (*overflow)(struct forward *forward, struct str piece);
@@ -94,6 +96,7 @@ struct forward {
 	struct buf error_headers;
 	struct buf marked; /* `target` and `body`, once they carry a marker */
 	struct backpressure backpressure;
+	struct overdue overdue;
 
 	struct loop_task unstarted; /* for a transport that lacks the memory to start */
 

@@ -19,6 +19,7 @@ sources += files(
   'lookup_refusal.c',
   'marking.c',
   'other_results.c',
+  'overdue.c',
   'pauses.c',
   'rpc.c',
   'searched_values.c',

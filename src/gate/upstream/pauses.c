@@ -188,6 +188,45 @@ enum breaker_verdict pause_admit(struct pause_ticket *ticket, int64_t *out_retry
 	return verdict;
 }
 
+struct upstream_pause *pause_attach(struct pause_ticket *ticket)
+{
+	return ticket->pause = pause_of(ticket, true);
+}
+
+bool pause_may_begin(const struct pause_ticket *ticket)
+{
+	return upstream_of(ticket->policy)->pause &&
+	       (ticket->pause->has_failures || ticket->pause->overdue_count >= BREAKER_FAILURES);
+}
+
+void pause_request_check(const struct pause_ticket *ticket, int64_t until_ms)
+{
+	if (atomic_exchange(&ticket->pause->check_until_ms, until_ms) <=
+	    env_monotonic_ms(ticket->gate->env))
+		ticket->gate->pauses->on_pause(ticket->gate);
+}
+
+static bool is_checked(const struct upstream_pause *pause, int64_t now_ms)
+{
+	return pause->checked_ms && now_ms - pause->checked_ms < (int64_t)2 * PAUSE_CHECK_EVERY_MS;
+}
+
+bool pause_is_silent(const struct upstream_pause *pause, int64_t now_ms)
+{
+	return is_checked(pause, now_ms) && pause->is_check_silent &&
+	       now_ms - pause->answered_ms >= PAUSE_OVERDUE_MS;
+}
+
+/* Did only the short default for a downstream key end it, at an upstream that responds? */
+static bool was_only_slow(const struct forward *forward)
+{
+	const struct upstream_pause *pause = forward->ticket->pause;
+
+	return forward->call.is_timed_out && policy_has_downstream_key(forward->policy) &&
+	       !policy_has_timeout(forward->policy) &&
+	       is_checked(pause, forward->overdue.loop->now_ms) && !pause->is_check_silent;
+}
+
 /* A resend that fails says nothing new, and a write that was not sent needs no pause. */
 static enum breaker_result result_of(const struct forward *forward)
 {
@@ -196,7 +235,10 @@ static enum breaker_result result_of(const struct forward *forward)
 	if (status && status < 400)
 		return BREAKER_ANSWERED;
 	if (forward->event == EVENT_LOST_SIGHT)
-		return forward->was_uncertain ? BREAKER_NO_EVIDENCE : BREAKER_FAILED;
+		return forward->was_uncertain || forward->overdue.is_counted ||
+				       was_only_slow(forward)
+			       ? BREAKER_NO_EVIDENCE
+			       : BREAKER_FAILED;
 	return forward->event != EVENT_NOT_SENT || status / 100 == 4 ? BREAKER_ANSWERED
 								     : BREAKER_NO_EVIDENCE;
 }
@@ -225,11 +267,19 @@ void pause_record(const struct forward *forward, bool has_ended)
 		ticket->pause = pause_of(ticket, is_unknown);
 	if (!ticket || !ticket->pause)
 		return;
+	if (forward->status)
+		ticket->pause->answered_ms = forward->overdue.loop->now_ms;
 	if (counts)
 		ticket->pause->counters[PAUSE_ATTEMPTS]++;
 	if (is_unknown)
 		ticket->pause->counters[PAUSE_UNKNOWN]++;
 	record(ticket, result_of(forward), forward->headers);
+}
+
+void pause_record_hung(const struct forward *forward)
+{
+	record(forward->ticket, forward->was_uncertain ? BREAKER_NO_EVIDENCE : BREAKER_FAILED,
+	       forward->headers);
 }
 
 void pause_record_found(struct pause_ticket *ticket)

@@ -9,6 +9,10 @@
 #include "gate/upstream/forward.h"
 
 enum { PAUSES_UPSTREAMS_MAX = 1024, PAUSE_HOST_SIZE = 272 };
+enum {
+	PAUSE_OVERDUE_MS = 25 * 1000, /* a health check that starts then fails after 30 s in all */
+	PAUSE_CHECK_EVERY_MS = 10 * 1000, /* while writes are overdue, but none is paused */
+};
 enum pause_counter {
 	PAUSE_ACTIVE,
 	PAUSE_BEGUN,
@@ -24,6 +28,13 @@ struct upstream_pause {
 	_Atomic uint64_t counters[PAUSE_COUNTERS];
 	_Atomic int64_t since_ms; /* Unix time at which the last pause began */
 	atomic_bool has_failures;
+
+	/* see overdue.c; monotonic times */
+	atomic_uint overdue_count;
+	_Atomic int64_t answered_ms;	/* the last response to a write */
+	_Atomic int64_t check_until_ms; /* health checks are wanted, even without a pause */
+	_Atomic int64_t checked_ms;	/* the last one's result came; 0: none has */
+	atomic_bool is_check_silent;	/* and it showed no sign of life */
 
 	pthread_mutex_t lock; /* for this group */
 	struct breaker breaker;
@@ -50,7 +61,7 @@ struct pause_ticket {
 	struct breaker_write write;
 };
 
-/* `on_pause` is called when a pause begins. NULL without memory. */
+/* `on_pause` is called when health checks are to begin. NULL without memory. */
 struct pauses *pauses_new(void (*on_pause)(struct gate *gate));
 void pauses_free(struct pauses *pauses);
 struct upstream_pause *pauses_first(const struct gate *gate);
@@ -63,6 +74,18 @@ enum breaker_verdict pause_admit(struct pause_ticket *ticket, int64_t *out_retry
 
 /* Learns from an attempt that has ended, or whose status is below 400. */
 void pause_record(const struct forward *forward, bool has_ended);
+
+/* The breaker of an overdue write's upstream, which may be new. NULL: it has none. */
+struct upstream_pause *pause_attach(struct pause_ticket *ticket);
+
+/* These three need pause_attach(). Could the overdue writes complete a pause's failures? */
+bool pause_may_begin(const struct pause_ticket *ticket);
+void pause_request_check(const struct pause_ticket *ticket, int64_t until_ms);
+/* Counts a write that is still in flight as a failure. Its end then counts only as an answer. */
+void pause_record_hung(const struct forward *forward);
+
+/* Has the upstream lately answered neither a write nor a health check? */
+bool pause_is_silent(const struct upstream_pause *pause, int64_t now_ms);
 
 /* Its first probe has found the write, so writes get through. Fine for NULL. */
 void pause_record_found(struct pause_ticket *ticket);

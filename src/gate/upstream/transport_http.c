@@ -418,7 +418,7 @@ static void start(struct generation *generation, struct forward *forward)
 		.body = body,
 		.has_body = forward->has_body,
 		.has_total_timeout = true,
-		.timeout_ms = forward->policy->timeout_ms,
+		.timeout_ms = policy_timeout_ms(forward->policy),
 		.is_spoiled = forward->are_headers_spoiled || !has_place,
 	};
 	if (tap)

@@ -67,7 +67,7 @@ def test_the_starters_comments_work(client_of, upstream, tmp_path):
     starter = command('config', 'example', '--starter').stdout
     text = re.sub(r'(?m)^( *)# ( *\w+:)', r'\1\2', starter).replace('https://ntfy.example.com', upstream.url)
     assert {'error_format', 'notify'} <= set(settings := yaml.safe_load(text))
-    assert {'timeout': '10m', 'health': '/health'}.items() <= settings['upstreams']['default'].items()
+    assert settings['upstreams']['default']['health'] == '/health'
     assert check(tmp_path, text).stderr == ''
     post, mark = client_of(text), upstream.mark()
     assert (pay_four_times(post), upstream.effects(since=mark)) == ([201, 201, 422, 201], 1)
@@ -138,9 +138,7 @@ def test_every_step_of_a_nested_field_is_checked(tmp_path):
 
 
 def test_an_imported_file_waits_for_a_slow_write(client_of, upstream, tmp_path, clock):
-    """The default timeout is 30 seconds. A document with a usable server gets the same setting."""
-    with_host = {**API, 'servers': [{'url': 'http://127.0.0.1:9000/v1'}]}
-    assert yaml.safe_load(protect(tmp_path, content=with_host).stdout)['upstreams']['default']['timeout'] == '10m'
+    """It needs no `timeout` for that."""
     post = client_of(protect(tmp_path, 'POST /payments by invoice_id').stdout, env=clock.env)
     hold, mark = Hold(), upstream.mark()
     upstream.plan('/v1/payments', held(hold))

@@ -367,7 +367,7 @@ def test_finish_makes_the_write_without_a_retry(user: User, rule: str, options: 
     """The client gives up at its first error."""
     board = Board()
     ran = init(user, board, '--finish', '10m', *SEARCH, *options, rule=rule, script=sends({'channel': 'canary-2'}))
-    assert (action(user)['finish'], action(user)['timeout']) == ('10m', '4m') and 'operator' not in ran.stderr
+    assert (action(user)['finish'], action(user).get('timeout')) == ('10m', None) and 'operator' not in ran.stderr
     for number, fault in enumerate(['502 before', 'close after'], 3):
         board.faults.append(fault)
         assert run(user, sends({'channel': f'canary-{number}', 'text': fault}).rstrip() + ' || true').returncode == 0

@@ -4,7 +4,7 @@ import itertools
 import time
 
 # How long a test waits for something that must happen. Only a failing test waits this long. It is
-# below the gateway's 30 s default timeouts, so reaching one of those still fails the test.
+# below the gateway's default timeouts, so reaching one of those still fails the test.
 WAIT_SECONDS = 25
 
 

@@ -113,7 +113,7 @@ static void expect_default_upstream(const struct settings *settings)
 	assert_int_equal(settings->upstream_count, 1);
 	assert_ptr_equal(upstream, &settings->upstreams[0]);
 	assert_string_equal(upstream->url.text.at, "http://127.0.0.1:9000");
-	assert_int_equal(upstream->timeout_ms, 30000);
+	assert_int_equal(upstream->timeout_ms, 600000);
 	assert_int_equal(upstream->connect_timeout_ms, 5000);
 	assert_int_equal(upstream->ca_file.len, 0);
 	assert_true(upstream->verify);
