@@ -51,7 +51,7 @@ def test_named_port_fails_at_once(shell: Shell, start: Any, port: int, entrance:
     if entrance == 'run':
         ran = shell.under(shell.configure(version=2, upstreams={'default': {'url': f'http://{host}'}}), command)
     elif entrance == 'init':
-        ran = shell.run('init', '--host', host, '--', *command)
+        ran = shell.run('init', '--host', host, '--protect', 'POST /mail by to', '--', *command)
     else:
         agent = start(default={'hosts': [host]}).agent()
         ran = shell.under(('--gateway', agent.proxy.url), command, {'COUNTERFOIL_KEY': agent.key['key']})
