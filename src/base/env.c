@@ -1,6 +1,8 @@
 /* Clock and randomness of the machine, and how a time is written. */
 #include "base/env.h"
 
+#include "base/lease.h"
+
 #include <sodium.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -22,6 +24,11 @@ static int64_t machine_monotonic_us(const struct env *env)
 
 	clock_gettime(CLOCK_MONOTONIC, &now);
 	return (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000;
+}
+
+static int64_t machine_uptime_ms(const struct env *env)
+{
+	return lease_clock_ms();
 }
 
 /*
@@ -50,6 +57,7 @@ const struct env env_machine = {
 	.wall_ms = machine_wall_ms,
 	.monotonic_us = machine_monotonic_us,
 	.random = machine_random,
+	.uptime_ms = machine_uptime_ms,
 };
 
 static char *digits(char *out, unsigned number, int count)

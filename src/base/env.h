@@ -17,6 +17,7 @@ struct env {
 	int64_t (*monotonic_us)(const struct env *env); /* since some moment, microseconds */
 	void (*random)(const struct env *env, void *out, size_t len); /* unpredictable bytes */
 	void *state;						      /* the twin's own */
+	int64_t (*uptime_ms)(const struct env *env); /* like monotonic time, but counts sleep */
 };
 
 /* The machine's clock and randomness. Any thread. */
@@ -35,6 +36,11 @@ static inline int64_t env_monotonic_us(const struct env *env)
 static inline int64_t env_monotonic_ms(const struct env *env)
 {
 	return env->monotonic_us(env) / 1000;
+}
+
+static inline int64_t env_uptime_ms(const struct env *env)
+{
+	return env->uptime_ms(env);
 }
 
 /* a + b; what runs over is for ever. */

@@ -309,7 +309,7 @@ static inline const struct settings *gate_settings(const struct gate *gate)
 	return gate->hold->settings;
 }
 
-void janitor_check_clock(struct gate *gate); /* before `serve` takes a request; blocks */
+void janitor_check_clock(struct gate *gate); /* before the first request; blocks */
 void janitor_start(struct gate *gate);
 void janitor_stop(struct gate *gate); /* once the store is closed */
 

@@ -184,6 +184,11 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 		{"store-unavailable", 503, "Gateway storage unavailable", ADVICE_SAME_KEY, 5,
 		 "The gateway forwards a write only after recording it durably. This request was "
 		 "not sent. Retry with the same idempotency key."},
+	[PROBLEM_CLOCK_JUMPED] = {"clock-jumped", 503, "Key expiry is not confirmed",
+				  ADVICE_SAME_KEY, 60,
+				  "This request was not sent. An earlier write with its key has "
+				  "expired, but only by a clock that may be wrong. Retry after "
+				  "Retry-After, which is at most an hour."},
 	[PROBLEM_RESTORE_HOLD] = {"restore-hold", 503, "Writes are paused after a restore",
 				  ADVICE_SAME_KEY, 30,
 				  "The gateway was restored from a backup. This request was not "

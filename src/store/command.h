@@ -198,8 +198,9 @@ struct store_claim {
 	bool acknowledges;  /* its client gets a 2xx at once if the write has to wait */
 	bool is_held;	    /* with must_not_send: a new write is not queued either */
 	bool must_not_send; /* STORE_PAUSED if its caller would send a new write now */
-	bool needs_key;	  /* it may retry or correct its key's operation, but not take a free key */
-	bool may_pick_up; /* a queued operation with this fingerprint becomes running */
+	bool needs_key; /* it may retry or correct its key's operation, but not take a free key */
+	bool doubts_clock; /* STORE_CLOCK_DOUBTED if its key has expired only by a doubted clock */
+	bool may_pick_up;  /* a queued operation with this fingerprint becomes running */
 	const int64_t *terms; /* digests of its searchable values */
 	size_t term_count;
 	bool is_correction;	      /* it takes the key from the refused operation.retry_of */
@@ -214,6 +215,7 @@ struct store_claim {
 	int64_t tombstone_ms;	    /* how long a purged key is STORE_EXPIRED; 0: it is free */
 
 	/* out */
+	int64_t doubt_ms;   /* STORE_CLOCK_DOUBTED: how long that lasts at most */
 	bool did_pick_up;   /* it existed, and is now the caller's */
 	bool lacks_preview; /* STORE_EXISTS: it is unknown, and has no request preview */
 	/* With STORE_EXISTS, unless it is a plain retry: the refused operations that had the key
@@ -456,10 +458,10 @@ struct store_purge {
 	const int64_t *unknown;
 	size_t unknown_count;
 	bool with_abandoned; /* also look for version 2 writes that no client has retried in time */
-	bool is_start; /* of `serve`: purges nothing, but looks for a gap (logic/keys/gap.h) */
+	bool is_start; /* of a gateway: purges nothing, but looks for a gap (logic/keys/gap.h) */
 
 	/* out */
-	int64_t held_ms;	     /* is_start: for how long nothing will be purged; or 0 */
+	int64_t held_ms;	     /* is_start: what remains of the hour after a gap; or 0 */
 	uint64_t purged, tombstones; /* operations and tombstones deleted */
 	bool has_more;
 };

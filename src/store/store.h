@@ -115,6 +115,8 @@ enum {
 
 	STORE_SERVER_UNCLEAR = 25, /* claim: its business key or budget may be another server's */
 
+	STORE_CLOCK_DOUBTED = 29, /* claim with doubts_clock: see logic/keys/gap.h */
+
 	STORE_PAUSED = 30, /* claim with must_not_send: nothing was recorded */
 
 	/* claim, or a move that resumes: no operation was recorded or changed. */

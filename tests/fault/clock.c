@@ -5,8 +5,8 @@
  * named in CLOCK_PROGRAM follows it: children that inherit LD_PRELOAD keep the real time.
  *
  * The wall and monotonic clocks move together. Event loops and condition variables wait in short
- * slices, so they notice a move. CLOCK_BOOTTIME and poll() stay real: they time the leases and
- * queries of PostgreSQL, whose clock does not move.
+ * slices, so they notice a move. CLOCK_BOOTTIME also counts the machine's sleep. On PostgreSQL,
+ * whose clock does not move, it stays real like poll(): they time the leases and queries.
  */
 #include <dlfcn.h>
 #include <errno.h>
@@ -31,7 +31,8 @@ struct control {
 	_Atomic int64_t running_ns; /* added to the real time */
 	_Atomic int64_t paused_ns;  /* added to the slowed real time; very large unless paused */
 	_Atomic int64_t wall_ns;    /* from monotonic to wall time */
-	_Atomic int64_t advances;   /* counted after the offsets have changed */
+	_Atomic int64_t boot_ns;  /* from monotonic time to CLOCK_BOOTTIME; negative: it is real */
+	_Atomic int64_t advances; /* counted after the offsets have changed */
 
 	/* written here */
 	_Atomic int64_t latest_ns; /* the latest reading, so that no pause sets the clock back */
@@ -116,10 +117,13 @@ int clock_gettime(clockid_t clock_id, struct timespec *tp)
 	bool is_wall = clock_id == CLOCK_REALTIME || clock_id == CLOCK_REALTIME_COARSE;
 	bool is_monotonic = clock_id == CLOCK_MONOTONIC || clock_id == CLOCK_MONOTONIC_COARSE ||
 			    clock_id == CLOCK_MONOTONIC_RAW;
+	bool is_boot = clock_id == CLOCK_BOOTTIME && control && control->boot_ns >= 0;
 
-	if (!control || !(is_wall || is_monotonic))
+	if (!control || !(is_wall || is_monotonic || is_boot))
 		return (int)syscall(SYS_clock_gettime, clock_id, tp);
-	*tp = from_ns(monotonic_ns() + (is_wall ? control->wall_ns : 0));
+	*tp = from_ns(monotonic_ns() + (is_wall	  ? control->wall_ns
+					: is_boot ? control->boot_ns
+						  : 0));
 	return 0;
 }
 

@@ -81,8 +81,19 @@ void history_step_clock(int step_ms)
 		world.clock_set_back = now();
 }
 
+static void sleep_machine(int for_ms)
+{
+	trace("fault", "the machine sleeps for %d ms", for_ms);
+	count("fault: sleep");
+	clock_sleep(for_ms);
+	world.clock_offset_ms += for_ms;
+	world.clock_advanced = now();
+}
+
 void history_inject_at_gateway(const int *option)
 {
+	if (option[SLEEP])
+		sleep_machine(option[SLEEP]);
 	if (option[CRASH])
 		event_after(option[CRASH] * MS / 10, crash_gateway, NULL);
 	if (option[CLOCK_FORWARD] != option[CLOCK_BACK])

@@ -101,6 +101,7 @@ const struct option_row option_rows[OPTION_COUNT] = {
 	[CRASH] = {"crash", LEVEL_ATTEMPT, {15, 40, 80, 3000}},
 	[CLOCK_FORWARD] = {"clock_forward", LEVEL_ATTEMPT, {500, 5000, 900000, 900000}},
 	[CLOCK_BACK] = {"clock_back", LEVEL_ATTEMPT, {50, 500, 2000, 5000}},
+	[SLEEP] = {"sleep", LEVEL_ATTEMPT},
 	[SKIP] = {"skip", LEVEL_ATTEMPT, {1, 2, 3, 6}},
 	[FIRST_TRAP + TRAP_SLOW_COMMIT] = {"slow_commit", LEVEL_ATTEMPT, {10, 100, 400, 1500}},
 	[FIRST_TRAP + TRAP_FAILED_COMMIT] = {"failed_commit", LEVEL_ATTEMPT},

@@ -125,6 +125,7 @@ enum option {
 	CRASH,	       /* this long after the request, in tenths of a millisecond */
 	CLOCK_FORWARD, /* the wall clock */
 	CLOCK_BACK,
+	SLEEP,	    /* the machine is suspended for this long */
 	SKIP,	    /* how often the gateway passes each trap before it springs */
 	FIRST_TRAP, /* one for each enum trap */
 	OPTION_COUNT = FIRST_TRAP + TRAP_COUNT

@@ -56,6 +56,12 @@ class Simulation(unittest.TestCase):
         summary = self.assert_passes('--script', CASES / 'contract-store-fails-after-success.txt', '--count', 5)
         self.assertIn('fails after a success', summary)
 
+    def test_only_a_jump_under_serve_delays_an_expired_key(self):
+        for case, is_delayed in ('contract-jump-under-serve-and-run', True), ('contract-sleep-is-no-jump', False):
+            summary = self.assert_passes('--script', CASES / f'{case}.txt', '--count', 5)
+            self.assertIn('expires and is used again', summary)
+            self.assertEqual('clock-jumped' in summary, is_delayed)
+
     def test_retry_gets_a_replaced_response(self):
         summary = self.assert_passes('--script', CASES / 'contract-replaced-response.txt', '--count', 5)
         self.assertIn('replacement: a retry gets it', summary)

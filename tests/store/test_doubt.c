@@ -158,6 +158,40 @@ static void ids_grow_when_the_clock_steps_back(void **state)
 	}
 }
 
+static int claim_doubting(struct world *world, const char *token)
+{
+	struct store_command *claim = world_claim(world, "acme", token, 'a');
+
+	claim->claim.doubts_clock = true;
+	return world_do(world, claim);
+}
+
+static uint64_t start_and_purge(struct world *world)
+{
+	struct store_command *start = world_command(world, STORE_PURGE);
+	struct store_command *purge = world_command(world, STORE_PURGE);
+
+	start->purge.is_start = true;
+	assert_int_equal(world_do(world, start), 0);
+	assert_int_equal(world_do(world, purge), 0);
+	return purge->purge.purged;
+}
+
+static void a_start_after_a_gap_purges_what_had_expired_before(void **state)
+{
+	struct world *world = world_of(state);
+
+	assert_int_equal(start_and_purge(world), 0);
+	world_completed(world, "acme", "t1");
+	world->now_ms += 40 * (int64_t)DAY_MS;
+	assert_int_equal(start_and_purge(world), 0);
+	assert_int_equal(start_and_purge(world), 0);
+	world_completed(world, "acme", "t2");
+	world->now_ms += 40 * (int64_t)DAY_MS;
+	assert_int_equal(start_and_purge(world), 1);
+	assert_int_equal(claim_doubting(world, "t2"), 0); /* the uptime confirms the gap */
+}
+
 static void a_clock_that_is_wrong_for_a_while_forgets_nothing(void **state)
 {
 	struct world *world = world_of(state);
@@ -169,7 +203,7 @@ static void a_clock_that_is_wrong_for_a_while_forgets_nothing(void **state)
 	purge = world_command(world, STORE_PURGE);
 	assert_int_equal(world_do(world, purge), 0);
 	assert_int_equal(purge->purge.purged, 0);
-	assert_int_equal(world_do(world, world_claim(world, "acme", "t1", 'a')), STORE_EXISTS);
+	assert_int_equal(claim_doubting(world, "t1"), STORE_CLOCK_DOUBTED);
 
 	world->now_ms += 61 * 60 * 1000; /* it has lasted */
 	assert_int_equal(world_do(world, world_claim(world, "acme", "t2", 'a')), 0);
@@ -188,6 +222,7 @@ int main(void)
 		WORLD_TEST(resending_in_doubt_settles_nobody_elses),
 		WORLD_TEST(claim_in_doubt_holds_what_it_got),
 		WORLD_TEST(ids_grow_when_the_clock_steps_back),
+		WORLD_TEST(a_start_after_a_gap_purges_what_had_expired_before),
 		WORLD_TEST(a_clock_that_is_wrong_for_a_while_forgets_nothing),
 	};
 

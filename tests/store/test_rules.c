@@ -146,12 +146,17 @@ static void a_wrong_clock_frees_no_identity(void **state)
 	struct world *world = world_of(state);
 	struct store_operation first =
 		ruled_done(world, ruled_unique(ruled_claim(world, "t1"), 'i'));
+	struct store_command *retry = ruled_unique(ruled_claim(world, "t2"), 'i');
 
 	ruled_settled(world, &first, EVENT_SUCCEEDED);
 	world_find_token(world, "acme", "t1");
 	world->wrong_ms += 2 * (int64_t)RULED_FOR_MS;
 	world->now_ms += 2 * (int64_t)RULED_FOR_MS;
-	ruled_holder(world, ruled_unique(ruled_claim(world, "t2"), 'i'));
+	retry->claim.doubts_clock = true;
+	assert_int_equal(ruled_do(world, retry), STORE_CLOCK_DOUBTED);
+	world->now_ms -= world->wrong_ms;
+	world->wrong_ms = 0;
+	ruled_holder(world, ruled_unique(ruled_claim(world, "t3"), 'i'));
 }
 
 /* What succeeded is kept for the time of its identity, though the settings have changed since its

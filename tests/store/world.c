@@ -23,6 +23,11 @@ static int64_t world_monotonic_us(const struct env *env)
 	return env_machine.monotonic_us(&env_machine) + (passed_ms > 0 ? passed_ms * 1000 : 0);
 }
 
+static int64_t world_uptime_ms(const struct env *env)
+{
+	return world_monotonic_us(env) / 1000;
+}
+
 static void world_random(const struct env *env, void *out, size_t len)
 {
 	env_machine.random(&env_machine, out, len);
@@ -81,7 +86,8 @@ int world_open(struct world *world, const char *directory)
 	snprintf(kept, sizeof(kept), "%s", directory ? directory : "");
 	*world = (struct world){0};
 	world->now_ms = world->began_ms = now_ms ? now_ms : 1700000000000;
-	world->env = (struct env){world_wall_ms, world_monotonic_us, world_random, world};
+	world->env = (struct env){world_wall_ms, world_monotonic_us, world_random, world,
+				  world_uptime_ms};
 	pthread_mutex_init(&world->lock, NULL);
 	pthread_cond_init(&world->woken, NULL);
 	world->inbox.wake = wake;

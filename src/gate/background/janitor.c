@@ -92,8 +92,8 @@ void janitor_check_clock(struct gate *gate)
 	log_begin(&line, gate->log, LOG_WARNING, "purge-delayed");
 	log_int(&line, "minutes", (command.purge.held_ms + MINUTE_MS / 2) / MINUTE_MS);
 	log_text(&line, "what",
-		 "nothing is purged yet, because the clock shows a gap of over a day since the "
-		 "store was last used");
+		 "writes that expired since the store was last used are not purged yet, because "
+		 "the clock shows a gap of over a day");
 	log_text(&line, "mend", "if the clock is wrong, correct it now");
 	log_end(&line);
 }

@@ -145,6 +145,22 @@ static enum step over_budget(struct request *request, enum problem problem)
 	return STEP_ANSWER;
 }
 
+static enum step clock_jumped(struct request *request)
+{
+	int seconds = (int)((request->command.claim.doubt_ms + 999) / 1000);
+	struct str detail = arena_printf(
+		request->mem,
+		"This request was not sent. An earlier write with its key has expired, but the "
+		"gateway's clock has jumped ahead or the gateway was off for over a day, so the "
+		"clock may be wrong. Retry in %d seconds, when that write counts as expired.",
+		seconds);
+
+	request->result.has_operation = false;
+	request_problem(request, PROBLEM_CLOCK_JUMPED, detail.at);
+	request->result.problem.after_s = seconds;
+	return STEP_ANSWER;
+}
+
 /* Not done: what the rules said, or that there is no place, or no store. */
 static enum step not_claimed(struct request *request)
 {
@@ -181,6 +197,8 @@ static enum step not_claimed(struct request *request)
 	case STORE_OVER_CAP:
 	case STORE_CAP_AMOUNT:
 		return declared_refuse_for_cap(request);
+	case STORE_CLOCK_DOUBTED:
+		return clock_jumped(request);
 	case STORE_HELD:
 		return request_problem(request, PROBLEM_RESTORE_HOLD, RESTORE_HOLD_DETAIL);
 	case STORE_FULL:

@@ -20,6 +20,7 @@ static bool is_temporary(const struct request *request)
 
 	switch (facts->problem) {
 	case PROBLEM_STORE_UNAVAILABLE:
+	case PROBLEM_CLOCK_JUMPED:
 	case PROBLEM_RESTORE_HOLD:
 	case PROBLEM_OVERLOADED:
 	case PROBLEM_LOCK_HELD:

@@ -278,8 +278,7 @@ int gate_start(struct gate *gate, char *why, size_t why_size)
 
 	if (!address_parse(listen->text, &address))
 		return explain(why, why_size, FAIL_CONFIG, "the listen address cannot be used");
-	if (!gate->overrides.is_background)
-		janitor_check_clock(gate);
+	janitor_check_clock(gate);
 	for (unsigned i = 0; i < gate->worker_count; i++) {
 		int r = worker_start(&gate->workers[i], gate, i, &address, &reason);
 

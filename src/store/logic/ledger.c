@@ -7,6 +7,7 @@
 #include "store/logic/keys/erasure.h"
 #include "store/logic/keys/freed_keys.h"
 #include "store/logic/pending/caps.h"
+#include "store/logic/rules.h"
 #include "store/logic/stored_v1/remembered.h"
 #include "store/logic/task_access.h"
 
@@ -15,6 +16,8 @@ bool ledger_look(struct ledger *ledger, struct store_command *command)
 	bool changes = false;
 	int r;
 
+	lapse_now(&ledger->lapse,
+		  ledger->env); /* a gateway that does not purge must see a jump too */
 	if (hold_defers(ledger, command))
 		return true;
 	switch (command->kind) {

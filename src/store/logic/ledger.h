@@ -27,6 +27,8 @@ struct ledger {
 	int64_t legacy_op;	 /* rows up to this key were written under schema 8 or older */
 	struct lapse lapse;	 /* for what expires */
 	struct clock_mark clock; /* as this process last read or wrote it */
+	struct gap_mark gap;	 /* likewise */
+	int64_t started_ms;	 /* the uptime at gap_detect() */
 	int64_t abandoned_from;	 /* where the next SCAN_ABANDONED starts */
 	uint64_t counts[STATE_COUNT];
 	uint64_t waiting;	/* queued and the dispatcher's; approximate on a shared engine */

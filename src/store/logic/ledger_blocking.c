@@ -8,6 +8,7 @@
 #include "store/logic/ledger.h"
 
 #include "core/rules/tool_call.h"
+#include "store/logic/keys/gap.h"
 
 #include <sys/param.h>
 
@@ -167,7 +168,7 @@ bool ledger_survey_add(struct ledger *ledger, struct store_survey *survey,
 {
 	survey->after = id_op(&record->id);
 	survey->blocking += !ledger_blocks_nothing(ledger, record);
-	if (survey->expired && blocking_expiry_ms(record) <= lapse_now(&ledger->lapse, ledger->env))
+	if (survey->expired && blocking_expiry_ms(record) <= gap_purge_ms(ledger))
 		survey->expired[survey->expired_count++] = survey->after;
 	survey->has_more =
 		++survey->seen == STORE_SURVEY_MAX || survey->expired_count == STORE_PURGE_MAX;

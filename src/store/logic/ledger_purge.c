@@ -245,17 +245,15 @@ static int drop_budgets(struct ledger *ledger, struct store_command *command, in
 
 int ledger_purge(struct ledger *ledger, struct store_command *command)
 {
-	int64_t now_ms = lapse_now(&ledger->lapse, ledger->env);
+	int64_t now_ms = gap_purge_ms(ledger);
 	int r;
 
 	command->purge.has_more = false;
 	if (command->purge.is_start)
 		return gap_detect(ledger, &command->purge);
-	if (gap_holds(ledger, now_ms))
-		return 0;
 	if (command->purge.unknown_count)
 		return forget_unknown(ledger, &command->purge, now_ms);
-	r = command->purge.with_abandoned ? gap_note_time(ledger, now_ms) : 0;
+	r = command->purge.with_abandoned ? gap_note_time(ledger) : 0;
 	if (r < 0)
 		return r;
 	if (command->purge.with_abandoned && !engine_is_held(&ledger->engine)) {

@@ -77,12 +77,12 @@ int ledger_read_owner(struct ledger *ledger, const struct store_command *command
 	if (r == 0)
 		r = ledger_read(ledger, op, command->mem, &record);
 	if (r == 0 && rule.flags & RULE_DECLARED) {
-		r = declared_keys_holds(ledger, record);
+		r = declared_keys_holds(ledger, record, gap_trusted_ms(ledger, record));
 		if (r > 0)
 			*out_record = record;
 		return r == 0 ? STORE_ABSENT : MIN(r, 0);
 	}
-	if (r == 0 && !identity_is_taken(record, rule.until_ms, gap_lapse_now(ledger, record)))
+	if (r == 0 && !identity_is_taken(record, rule.until_ms, gap_trusted_ms(ledger, record)))
 		return STORE_ABSENT;
 	if (r == 0 && record->state == STATE_COMPLETED)
 		r = freed_keys_find(ledger, op, NULL);

@@ -46,7 +46,12 @@ static void random_bytes(const struct env *env, void *out, size_t len)
 	env_random(&env_machine, out, len);
 }
 
-const struct env env_database = {wall_ms, monotonic_us, random_bytes, NULL};
+static int64_t uptime_ms(const struct env *env)
+{
+	return env_uptime_ms(&env_machine);
+}
+
+const struct env env_database = {wall_ms, monotonic_us, random_bytes, NULL, uptime_ms};
 
 /*
  * The database reported `database_ms` between `asked_ms` (lease clock) and now. Corrects only as

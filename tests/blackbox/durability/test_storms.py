@@ -104,8 +104,10 @@ def test_a_clock_that_steps(start, machine, upstream, path, token):
         machine.clock_ms = hours * HOUR_MS
         time.sleep(0.15)
         again = gate.post(path, token)
-        assert again.outcome in ('replayed', 'expired'), f'{hours} h: {again}'
-        assert again.outcome == 'expired' or again.body == first.body
+        if again.status == 503:
+            assert again.slug == 'clock-jumped' and hours > 0
+        else:
+            assert again.outcome == 'expired' or (again.outcome, again.body) == ('replayed', first.body)
         assert gate.post(path + '-lost', token + '-lost').operation == lost.operation
         fresh = f'{token}-{hours}-{random.random()}'
         assert gate.post(path + '-new', fresh).outcome == 'created'
@@ -125,7 +127,7 @@ def test_a_clock_that_is_wrong_for_a_moment(start, machine, upstream, path, toke
     machine.clock_ms = 24 * 365 * 3 * HOUR_MS
     end = time.monotonic() + 2.2
     while time.monotonic() < end:
-        assert gate.post(path, token).body == first.body
+        assert gate.post(path, token).slug == 'clock-jumped'
         time.sleep(0.1)
     machine.clock_ms = 0
     assert gate.post(path, token).body == first.body

@@ -17,7 +17,7 @@ from .fault import IS_STATIC, find_library
 from .gate import BINARY
 from .postgres import ON_POSTGRES
 
-RUNNING, PAUSED, WALL, ADVANCES, LATEST, STARTS = range(6)  # struct control
+RUNNING, PAUSED, WALL, BOOT, ADVANCES, LATEST, STARTS = range(7)  # struct control
 PAUSED_SLOWDOWN = 100
 NOT_PAUSED = 1 << 62
 REAL_WAIT_SECONDS_MAX = 6
@@ -41,6 +41,7 @@ class Clock:
             self.fields = memoryview(mmap.mmap(opened.fileno(), 0)).cast('q')
         self.fields[PAUSED] = NOT_PAUSED
         self.fields[WALL] = time.time_ns() - time.monotonic_ns()
+        self.fields[BOOT] = -1 if ON_POSTGRES else max(time.clock_gettime_ns(time.CLOCK_BOOTTIME) - time.monotonic_ns(), 0)
         self.env = {'LD_PRELOAD': f'{library} {os.environ.get("LD_PRELOAD", "")}'.strip(),
                     'CLOCK_CONTROL': str(file), 'CLOCK_PROGRAM': str(BINARY)}
 
@@ -49,6 +50,15 @@ class Clock:
         for field in RUNNING, PAUSED:
             self.fields[field] += round(seconds * 1e9)
         self.fields[ADVANCES] += 1
+
+    def step(self, seconds):
+        """Sets only the wall clock, as an administrator or NTP does."""
+        self.fields[WALL] += round(seconds * 1e9)
+
+    def sleep(self, seconds):
+        """The machine is suspended, which the monotonic clock does not count."""
+        self.fields[BOOT] += round(seconds * 1e9)
+        self.step(seconds)
 
     def advance_stored(self, seconds):
         """Reaches a deadline that is in the store. On PostgreSQL, that takes real time."""

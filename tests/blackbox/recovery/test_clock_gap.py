@@ -41,7 +41,8 @@ def serve(start_gate, upstream, tmp_path):
 
 
 def pay(gate, path: str = '/pay', key: str | None = None) -> str:
-    return gate.post(path, key, json={'invoice': 'INV-7'}).outcome
+    response = gate.post(path, key, json={'invoice': 'INV-7'})
+    return response.slug if response.status == 503 else response.outcome
 
 
 def is_delayed(gate) -> bool:
@@ -74,7 +75,7 @@ def test_write_under_a_clock_that_was_behind(serve, machine, upstream, path, key
     machine.clock_ms = 0
     gate = serve(machine.env)
     let_it_purge()
-    assert (pay(gate, path, key), upstream.effects()) == ('replayed', 1)
+    assert (pay(gate, path, key), upstream.effects()) == ('clock-jumped', 1)
 
 
 def test_new_keys_expire_in_the_hour_and_old_ones_after_it(serve, machine, upstream) -> None:
@@ -83,7 +84,7 @@ def test_new_keys_expire_in_the_hour_and_old_ones_after_it(serve, machine, upstr
     assert pay(serve(machine.env), '/ping') == 'created'
     machine.clock_ms += HOUR_MS // 2
     gate = serve(machine.env)
-    assert (pay(gate, '/ping'), pay(gate)) == ('created', 'replayed')
+    assert (pay(gate, '/ping'), pay(gate)) == ('created', 'clock-jumped')
     machine.clock_ms += HOUR_MS // 2
     gate = serve(machine.env)
     assert (pay(gate), upstream.effects(), is_delayed(gate)) == ('created', 4, False)

@@ -111,7 +111,8 @@ extern struct business_world {
 	enum reload reload;
 	int64_t gained, lost; /* by the wall clock's small steps forward, and by its steps back */
 	int64_t regained;     /* of `lost`, by a later jump */
-	bool has_jumped;      /* so far forward that only a restarted gateway believes it */
+	bool has_jumped;      /* so far forward that `serve` doubts it */
+	int64_t leapt, leap;  /* when the clock last jumped or the machine slept, and how far */
 	bool has_short_jump;  /* one that a restart believes */
 	int doubted_ms;	      /* how far the clock is still ahead after such a jump */
 } declared;

@@ -218,7 +218,12 @@ static void inject_faults(struct sender *sender, const int *option)
 
 	if (option[TIMEOUT])
 		event_after(option[TIMEOUT] * MS, end_attempt, sender);
-	if (step_ms > JUMP_MS) {
+	if (step_ms > JUMP_MS || option[SLEEP]) {
+		declared.leapt = now();
+		declared.leap = ((int64_t)option[SLEEP] + (step_ms > 0 ? step_ms : 0)) * MS;
+	}
+	declared.gained += (int64_t)option[SLEEP] * MS;
+	if (step_ms > JUMP_MS && !declared.is_project) {
 		declared.has_jumped = true;
 		/* The gateway doubts it, but not the part that undoes an unseen step back. */
 		declared.gained += declared.lost - declared.regained;

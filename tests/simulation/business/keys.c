@@ -32,8 +32,9 @@ bool may_have_passed(int64_t since, int duration_ms)
 
 bool has_passed(int64_t since, int64_t until, int duration_ms)
 {
-	return !declared.has_jumped &&
-	       until - since - declared.lost > (int64_t)(duration_ms + ROUNDING_MS) * MS;
+	int64_t leap = since < declared.leapt && declared.leapt <= until ? declared.leap : 0;
+
+	return until - since + leap - declared.lost > (int64_t)(duration_ms + ROUNDING_MS) * MS;
 }
 
 bool has_same_content(const struct sent *a, const struct sent *b)
@@ -281,6 +282,8 @@ void check_response(const struct sent *request, int status)
 		violate(not_direct, STR("it is held"));
 	else if (is_success)
 		check_result(request, request->result);
+	if (str_equal(request->problem, STR("clock-jumped")) && !declared.has_jumped)
+		violate(lost, STR("the clock is doubted under a run, or without a jump"));
 	if (status == 403 && str_equal(request->state, STR("completed")))
 		violate(false_success, STR("a refused write is recorded as completed"));
 	check_retained(request, status);

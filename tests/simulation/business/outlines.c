@@ -56,8 +56,9 @@ static const struct {
 	{"client http; step send|post|mail|pay|book|ship; "
 	 "attempt forbidden|latency|latency|latency=900 backoff=2800|3200|5500|6800 "
 	 "crash=0|0|20000|50000; attempt change=0|0|1 backoff=0|1000"},
-	{"client http; step send|pay|post; attempt backoff=0|4000; "
-	 "attempt clock_forward=900000 backoff=2000; attempt clock_back=0|900000 new_key=0|0|1"},
+	{"client http|http|run; step send|pay|post; attempt backoff=0|4000; "
+	 "attempt clock_forward=900000 sleep=0|0|900000 backoff=2000; "
+	 "attempt clock_back=0|900000 new_key=0|0|1"},
 	/* The gateway restarts under a clock that is two days ahead. */
 	{"client http; step send|pay|post; attempt backoff=0|1000; "
 	 "attempt clock_forward=172800000 crash=20000 backoff=1500; "

@@ -30,6 +30,7 @@ int tools_read_response(struct sent *request, struct str body)
 	if (result.len && !str_equal(SPAN_AT(result, "isError"), STR("true")))
 		return 200;
 	return !operation.len || str_equal(request->problem, STR("store-unavailable")) ||
+			       str_equal(request->problem, STR("clock-jumped")) ||
 			       str_equal(request->outcome, STR("not_sent"))
 		       ? 503
 		       : 409;

@@ -213,12 +213,15 @@ static bool holds_key_against(const struct submission *write, const struct submi
 /* It lasts at most `for` from when its outcome was recorded. */
 static bool has_key_ended(const struct submission *write, const struct submission *request)
 {
+	bool is_across_jump = write->recorded < contract.jumped && contract.jumped <= request->at;
+	int64_t age = request->at - write->recorded + (is_across_jump ? contract.jump : 0);
+
 	if (is_per_content(write) && content_has_key_ended(write, request))
 		return true;
-	return has_business_key(write) && (is_before(write->freed.confirmed, request) ||
-					   (write->recorded && !contract.has_jumped &&
-					    request->at - write->recorded - contract.lost >
-						    (int64_t)(contract.key_ms + ROUNDING_MS) * MS));
+	return has_business_key(write) &&
+	       (is_before(write->freed.confirmed, request) ||
+		(write->recorded &&
+		 age - contract.lost > (int64_t)(contract.key_ms + ROUNDING_MS) * MS));
 }
 
 bool has_live_key(int flags)
@@ -585,6 +588,9 @@ static bool is_justified(const struct submission *request)
 		return is_refusal(request, 422,
 				  has_business_key(request) ? "business-key-missing"
 							    : "key-missing");
+	if (has_problem(request, "clock-jumped"))
+		return contract.has_jumped && !entrance_is_attached(request->client) &&
+		       !request->arrivals;
 	if (is_own_failure(request) || rules_justify(request) || background_justifies(request) ||
 	    (is_refusal(request, 422, "key-reused") && reuses_key(request, POSSIBLY)))
 		return true;

@@ -178,7 +178,8 @@ static bool follow_remedy(struct sender *sender)
 			  (request->error && request->error != request &&
 			   !request->error->executed && contract.has_tools);
 
-	if (is_final(request))
+	/* The wait for a doubted clock is longer than a history. */
+	if (is_final(request) || has_problem(request, "clock-jumped"))
 		return false;
 	if (contract.has_rules)
 		progress_call_operator();
@@ -340,6 +341,16 @@ static void give_up(void *argument)
 		violate(stuck, text_of("#%d never gets a response", sender->latest->number));
 }
 
+/* A run or a wrapper believes a jump at once, and may then take an expired key. */
+static bool has_attached_client(void)
+{
+	for (int i = 0; i < world.client_count; i++) {
+		if (entrance_is_attached(&world.clients[i]))
+			return true;
+	}
+	return false;
+}
+
 static void inject_faults(struct sender *sender, const int *option)
 {
 	int step_ms = option[CLOCK_FORWARD] - option[CLOCK_BACK];
@@ -352,12 +363,16 @@ static void inject_faults(struct sender *sender, const int *option)
 		restart(sender->client);
 	if (option[TIMEOUT])
 		event_after(option[TIMEOUT] * MS, end_attempt, sender);
-	if (step_ms > JUMP_MS)
-		contract.has_jumped = true;
-	else if (step_ms > 0)
+	contract.has_jumped |= step_ms > JUMP_MS;
+	contract.gained += (int64_t)option[SLEEP] * MS;
+	if (step_ms > JUMP_MS && !has_attached_client()) {
+		contract.jumped = moment();
+		contract.jump = (int64_t)step_ms * MS;
+	} else if (step_ms > 0) {
 		contract.gained += (int64_t)step_ms * MS;
-	else
+	} else {
 		contract.lost -= (int64_t)step_ms * MS;
+	}
 	contract.faults_until = now() + PROBE_SETTLE_MS * MS + contract.lost;
 	history_inject_at_gateway(option);
 }

@@ -242,7 +242,8 @@ extern struct contract_world {
 	bool has_rules;			       /* then keys neither expire nor change */
 	const struct submission *outage_cause; /* the first request of the latest; or NULL */
 	int64_t gained, lost; /* by the wall clock's small steps forward, and by its steps back */
-	bool has_jumped;      /* so far forward that only a restarted gateway believes it */
+	bool has_jumped;      /* so far forward that `serve` doubts it */
+	int64_t jumped, jump; /* the moment and size of the last one, unless `gained` has it */
 	int64_t outage_until, faults_until;
 	int64_t refuses_until;	/* connections, for RESEND_REFUSED */
 	int64_t resend_faulted; /* when a resend last met a fault of RESEND; from now() */
@@ -404,6 +405,8 @@ void access_check_response(const struct submission *request);
 
 /* entrances.c */
 
+/* Under a run or a wrapper, and not through a listener of `serve`. */
+bool entrance_is_attached(const struct client *client);
 void entrance_open(const struct client *client);
 /* Fills the caller, task and attempt that the client's entrance gives its next request. */
 void entrance_identify(struct submission *request);

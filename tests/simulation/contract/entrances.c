@@ -13,24 +13,25 @@
 
 static const char *api_keys[CLIENTS_MAX]; /* or empty */
 
-static bool is_attached(const struct client *client)
+bool entrance_is_attached(const struct client *client)
 {
 	return contract.is_wrapped || client->line->option[IN_RUN];
 }
 
 static bool is_direct(const struct client *client)
 {
-	return !is_attached(client) && !client->line->option[BY_PROXY];
+	return !entrance_is_attached(client) && !client->line->option[BY_PROXY];
 }
 
 static bool has_api_key(const struct client *client)
 {
-	return !is_attached(client) || !client->line->option[NO_API_KEY];
+	return !entrance_is_attached(client) || !client->line->option[NO_API_KEY];
 }
 
 static bool is_bound(const struct client *client)
 {
-	return client->line->option[BOUND] && client->line->option[TASK] && !is_attached(client);
+	return client->line->option[BOUND] && client->line->option[TASK] &&
+	       !entrance_is_attached(client);
 }
 
 static bool has_task_headers(const struct client *client)
@@ -174,7 +175,7 @@ static void enter(struct submission *request, struct socket *socket)
 {
 	if (contract.is_wrapped)
 		wrap_server(request, socket);
-	else if (is_attached(request->client))
+	else if (entrance_is_attached(request->client))
 		run_hand_over(request->client, file_host(contract.file), socket);
 	else if (is_direct(request->client))
 		gateway_accept(socket);

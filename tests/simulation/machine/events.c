@@ -12,14 +12,14 @@ static struct event {
 	void *argument;
 } events[EVENTS_MAX]; /* the next one last */
 static int event_count;
-static int64_t clock_us, wall_offset_ms;
+static int64_t clock_us, wall_offset_ms, asleep_ms;
 /* Separate, so that a gateway that draws more random bytes gets the same schedule. */
 static uint64_t schedule_state, gateway_state;
 
 void events_reset(uint64_t seed)
 {
 	event_count = 0;
-	clock_us = wall_offset_ms = 0;
+	clock_us = wall_offset_ms = asleep_ms = 0;
 	schedule_state = ~seed;
 	gateway_state = seed << 32;
 }
@@ -78,6 +78,11 @@ void clock_step_wall(int64_t step_ms)
 	wall_offset_ms += step_ms;
 }
 
+void clock_sleep(int64_t for_ms)
+{
+	asleep_ms += for_ms;
+}
+
 /* SplitMix64. */
 int random_below(uint64_t *state, int bound)
 {
@@ -97,12 +102,17 @@ int64_t jitter(void)
 
 static int64_t wall_ms(const struct env *env)
 {
-	return epoch_ms + wall_offset_ms + clock_us / MS;
+	return epoch_ms + wall_offset_ms + asleep_ms + clock_us / MS;
 }
 
 static int64_t monotonic_us(const struct env *env)
 {
 	return boot_us + clock_us;
+}
+
+static int64_t uptime_ms(const struct env *env)
+{
+	return monotonic_us(env) / MS + asleep_ms;
 }
 
 static void random_bytes(const struct env *env, void *out, size_t len)
@@ -112,4 +122,4 @@ static void random_bytes(const struct env *env, void *out, size_t len)
 }
 
 WRAPPED(env_machine);
-const struct env __wrap_env_machine = {wall_ms, monotonic_us, random_bytes, NULL};
+const struct env __wrap_env_machine = {wall_ms, monotonic_us, random_bytes, NULL, uptime_ms};

@@ -32,6 +32,8 @@ void event_within(int64_t delay, event_fn *run, void *argument);
 void event_cancel(event_fn *run, const void *argument);
 int64_t now(void);
 void clock_step_wall(int64_t step_ms);
+/* Advances the wall clock and the uptime, but not the monotonic clock. */
+void clock_sleep(int64_t for_ms);
 int random_below(uint64_t *state, int bound);
 /* How long a thread or process takes to wake up. */
 int64_t jitter(void);

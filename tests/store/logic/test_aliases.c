@@ -68,6 +68,16 @@ static void the_time_that_the_store_noted(void **state)
 	assert_ptr_equal(alias.raw_row.connection, &mark.boot_ms);
 }
 
+static void the_uses_around_a_gap(void **state)
+{
+	struct gap_mark mark;
+	struct alias alias = alias_gap(&mark);
+
+	assert_int_equal(bytes_to_u64(alias.name.bytes), UINT64_C(0x0eb12325887bda24));
+	assert_ptr_equal(alias.raw_row.delivered_ms, &mark.before_ms);
+	assert_ptr_equal(alias.raw_row.scope, &mark.used_ms);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -75,6 +85,7 @@ int main(void)
 		LOGGED_ROW(a_duplicate_of_a_purged_write),
 		cmocka_unit_test(a_write_that_follows_another),
 		cmocka_unit_test(the_time_that_the_store_noted),
+		cmocka_unit_test(the_uses_around_a_gap),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

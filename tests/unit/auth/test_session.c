@@ -44,7 +44,7 @@ struct world {
 static void begin_world(struct world *world)
 {
 	*world = (struct world){.clock = {.wall_ms = 1000000, .monotonic_ms = 5000}};
-	world->env = (struct env){wall, monotonic, count_up, &world->clock};
+	world->env = (struct env){wall, monotonic, count_up, &world->clock, NULL};
 	sessions_init(&world->sessions, &world->env);
 }
 

@@ -56,7 +56,7 @@ static inline void twin_random(const struct env *env, void *out, size_t len)
 static inline void twin_init(struct twin *twin)
 {
 	*twin = (struct twin){.wall_ms = 1769847300250, .monotonic_us = 5000000};
-	twin->env = (struct env){twin_wall, twin_monotonic, twin_random, twin};
+	twin->env = (struct env){twin_wall, twin_monotonic, twin_random, twin, NULL};
 }
 
 static inline void twin_pass(struct twin *twin, int64_t ms)

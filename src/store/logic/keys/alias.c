@@ -183,3 +183,9 @@ struct alias alias_clock(struct clock_mark *record)
 		operation_name(STR("clock"), 0),
 		{&record->op, &record->trusted_ms, &record->resumed_ms, &record->boot_ms}};
 }
+
+struct alias alias_gap(struct gap_mark *record)
+{
+	return (struct alias){operation_name(STR("gap"), 0),
+			      {&record->op, &record->before_ms, &record->used_ms}};
+}

@@ -118,13 +118,21 @@ struct alias alias_search(const struct store_operation *operation, struct search
 /* The same by its operation, once there is a newer one. */
 struct alias alias_earlier_search(int64_t op, struct search_link *record);
 
-/* The one row without an operation; see gap.h. All are Unix times. */
+/* The two rows without an operation; see gap.h. All are Unix times. */
 struct clock_mark {
 	int64_t op;	    /* 0 */
 	int64_t trusted_ms; /* the latest time that is not in doubt */
-	int64_t resumed_ms; /* when `serve` started after a gap; or 0 */
-	int64_t boot_ms;    /* when the monotonic clock was 0 */
+	int64_t resumed_ms; /* when a gateway started after a gap; or 0 */
+	int64_t boot_ms;    /* when the uptime was 0 */
 };
 struct alias alias_clock(struct clock_mark *record);
+
+/* Valid only with clock_mark.resumed_ms. */
+struct gap_mark {
+	int64_t op;	   /* 0 */
+	int64_t before_ms; /* when the store was last used before the gap; 0: unknown */
+	int64_t used_ms;   /* and after it */
+};
+struct alias alias_gap(struct gap_mark *record);
 
 #endif

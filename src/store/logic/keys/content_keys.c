@@ -1,7 +1,6 @@
 /* The times of "Writes without an ID" in docs/reference/contract.md (see content_keys.h). */
 #include "store/logic/keys/content_keys.h"
 
-#include "store/logic/keys/gap.h"
 #include "store/logic/rules.h"
 
 #include <sys/param.h>
@@ -36,10 +35,9 @@ int64_t content_keys_end_ms(const struct store_operation *record, const struct l
 	return time_add(record->updated_ms, ms);
 }
 
-void content_keys_judge(struct ledger *ledger, const struct store_operation *record,
-			const struct ledger_rule *rule, struct declared_hit *hit)
+void content_keys_judge(const struct store_operation *record, const struct ledger_rule *rule,
+			int64_t now_ms, struct declared_hit *hit)
 {
-	int64_t now_ms = gap_lapse_now(ledger, record);
 	int64_t accepted_ms = record->job.accepted_ms;
 	bool has_result = write_is_done(hit->write) || (hit->write == WRITE_UNKNOWN && accepted_ms);
 
@@ -50,13 +48,13 @@ void content_keys_judge(struct ledger *ledger, const struct store_operation *rec
 			write_is_done(hit->write) &&
 			now_ms - (accepted_ms ? accepted_ms : record->updated_ms) < REFUSAL_MS;
 	else if (operation_is_open(record->state))
-		hit->holds_key = !record->has_lapsed_key;
+		hit->holds_key = !record->lapse_ms || now_ms < record->lapse_ms;
 	else
 		hit->holds_key = now_ms < content_keys_end_ms(record, rule);
 }
 
 /* Whether the caller was told depends on when its request arrived, which the worker knows. */
-static void judge_telling(struct ledger *ledger, const struct store_declared *declared,
+static void judge_telling(const struct store_declared *declared, int64_t now_ms,
 			  struct declared_hit *hit)
 {
 	const struct store_operation *record = hit->record;
@@ -64,7 +62,7 @@ static void judge_telling(struct ledger *ledger, const struct store_declared *de
 
 	if (!hit->is_past_hold || hit->is_freed || record->is_followed)
 		return;
-	age_ms = MAX(gap_lapse_now(ledger, record) - record->updated_ms, 0);
+	age_ms = MAX(now_ms - record->updated_ms, 0);
 	hit->is_untold = age_ms < declared->hold_ms + HOUR_MS;
 	hit->commit_ms = MAX(record->updated_ms - record->sent_ms - age_ms, 0);
 	if (record->reason_code == REASON_STOPPED)
@@ -72,17 +70,16 @@ static void judge_telling(struct ledger *ledger, const struct store_declared *de
 }
 
 /* Without a duration the clock does not matter, even if it was set back. */
-void content_keys_judge_hold(struct ledger *ledger, const struct store_declared *declared,
+void content_keys_judge_hold(const struct store_declared *declared, int64_t now_ms,
 			     struct declared_hit *hit)
 {
 	const struct store_operation *record = hit->record;
 
 	hit->is_past_hold =
 		declared->has_hold && record->has_hold && record->state == STATE_UNKNOWN &&
-		(!declared->hold_ms ||
-		 time_add(record->updated_ms, declared->hold_ms) <= gap_lapse_now(ledger, record));
+		(!declared->hold_ms || time_add(record->updated_ms, declared->hold_ms) <= now_ms);
 	hit->holds_key &= !hit->is_past_hold;
-	judge_telling(ledger, declared, hit);
+	judge_telling(declared, now_ms, hit);
 }
 
 int content_keys_read_open_end(struct ledger *ledger, const struct store_operation *record,
@@ -114,7 +111,7 @@ int content_keys_read_lapse(struct ledger *ledger, struct store_operation *recor
 	if (record->has_lapsed_key || !for_ms(record, rule))
 		return 0;
 	r = content_keys_read_open_end(ledger, record, rule, &record->lapse_ms);
-	record->has_lapsed_key = record->lapse_ms <= gap_lapse_now(ledger, record);
+	record->has_lapsed_key = record->lapse_ms <= ledger->now_ms;
 	return r;
 }
 

@@ -18,14 +18,14 @@ int content_keys_read_open_end(struct ledger *ledger, const struct store_operati
 			       const struct ledger_rule *rule, int64_t *out_ms);
 
 /* Sets hit->holds_key and hit->is_recent, from the rest of `hit`. */
-void content_keys_judge(struct ledger *ledger, const struct store_operation *record,
-			const struct ledger_rule *rule, struct declared_hit *hit);
+void content_keys_judge(const struct store_operation *record, const struct ledger_rule *rule,
+			int64_t now_ms, struct declared_hit *hit);
 
 /*
  * After that, for a claim: sets hit->is_past_hold, with which the write no longer holds its key,
  * and hit->is_untold and hit->commit_ms.
  */
-void content_keys_judge_hold(struct ledger *ledger, const struct store_declared *declared,
+void content_keys_judge_hold(const struct store_declared *declared, int64_t now_ms,
 			     struct declared_hit *hit);
 
 /* These return 0 or a failure, and do nothing for other writes. */

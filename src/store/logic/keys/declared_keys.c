@@ -9,7 +9,6 @@
 #include "base/err.h"
 #include "store/logic/keys/content_keys.h"
 #include "store/logic/keys/freed_keys.h"
-#include "store/logic/keys/gap.h"
 #include "store/logic/pending/reported.h"
 
 #include <sys/param.h>
@@ -55,7 +54,7 @@ static int64_t held_until_ms(const struct store_operation *record, const struct 
 
 /* Without a business key, a write holds its idempotency key while it is retained. */
 int declared_keys_read_standing(struct ledger *ledger, const struct store_operation *record,
-				struct declared_hit *hit)
+				int64_t now_ms, struct declared_hit *hit)
 {
 	struct store_approval approval = {0};
 	int64_t op = id_op(&record->id), end_ms;
@@ -78,24 +77,23 @@ int declared_keys_read_standing(struct ledger *ledger, const struct store_operat
 	if (record->is_per_content) {
 		r = operation_is_open(record->state) ? 0 : freed_keys_find(ledger, op, NULL);
 		hit->is_freed = r > 0;
-		content_keys_judge(ledger, record, &rule, hit);
+		content_keys_judge(record, &rule, now_ms, hit);
 		return MIN(r, 0);
 	}
 	hit->holds_key = operation_is_open(record->state);
 	end_ms = held_until_ms(record, &rule);
 	if (hit->holds_key || hit->write == WRITE_FAILED ||
-	    (!hit->is_declared && !write_is_done(hit->write)) ||
-	    end_ms <= gap_lapse_now(ledger, record))
+	    (!hit->is_declared && !write_is_done(hit->write)) || end_ms <= now_ms)
 		return 0;
 	r = freed_keys_find(ledger, op, NULL);
 	hit->holds_key = r == 0;
 	return MIN(r, 0);
 }
 
-int declared_keys_holds(struct ledger *ledger, const struct store_operation *record)
+int declared_keys_holds(struct ledger *ledger, const struct store_operation *record, int64_t now_ms)
 {
 	struct declared_hit hit = {0};
-	int r = declared_keys_read_standing(ledger, record, &hit);
+	int r = declared_keys_read_standing(ledger, record, now_ms, &hit);
 
 	return r < 0 ? r : hit.holds_key;
 }
@@ -110,7 +108,7 @@ int declared_keys_read_end(struct ledger *ledger, const struct store_operation *
 		return content_keys_read_open_end(ledger, record, rule, out_ms);
 	if (rule->flags & RULE_DECLARED &&
 	    (record->state == STATE_FAILED || record->state == STATE_CANCELLED))
-		r = declared_keys_read_standing(ledger, record, &hit);
+		r = declared_keys_read_standing(ledger, record, ledger->now_ms, &hit);
 	*out_ms = hit.write == WRITE_FAILED ? record->updated_ms : key_end_ms(record, rule);
 	return r;
 }

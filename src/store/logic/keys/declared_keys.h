@@ -6,7 +6,7 @@
 
 /* Fills what the hit says about its record's state and key. 0, or a failure. */
 int declared_keys_read_standing(struct ledger *ledger, const struct store_operation *record,
-				struct declared_hit *hit);
+				int64_t now_ms, struct declared_hit *hit);
 
 /* Stores the claim's replayed key and first content with this operation. 0, or a failure. */
 int declared_keys_note(struct ledger *ledger, const struct store_command *claim,
@@ -18,7 +18,8 @@ int declared_keys_cancel(struct ledger *ledger, struct store_command *by,
 			 const struct store_operation *unsent);
 
 /* Does it stop other requests with its business key? 1, 0, or a failure. */
-int declared_keys_holds(struct ledger *ledger, const struct store_operation *record);
+int declared_keys_holds(struct ledger *ledger, const struct store_operation *record,
+			int64_t now_ms);
 
 /* When its key ends or has ended, for people; 0 if that is not known yet. 0, or a failure. */
 int declared_keys_read_end(struct ledger *ledger, const struct store_operation *record,

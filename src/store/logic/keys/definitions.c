@@ -150,7 +150,7 @@ static int read_key(struct ledger *ledger, struct store_command *command, int64_
 	if (r != 0)
 		return r;
 	out->op = op;
-	r = rule.until_ms ? declared_keys_holds(ledger, out->write)
+	r = rule.until_ms ? declared_keys_holds(ledger, out->write, ledger->now_ms)
 			  : remembered_describe(ledger, &rule, out);
 	if (r <= 0)
 		return r < 0 ? r : STORE_ABSENT;

@@ -1,4 +1,4 @@
-/* Compares the clock at start-up with the time that the store last noted (see gap.h). */
+/* Compares the clock with the time that the store last noted (see gap.h). */
 #include "store/logic/keys/gap.h"
 
 #include "store/logic/rules.h"
@@ -12,7 +12,7 @@ static int write_mark(struct ledger *ledger, int64_t now_ms, int64_t trusted_ms,
 {
 	ledger->clock = (struct clock_mark){.trusted_ms = trusted_ms,
 					    .resumed_ms = resumed_ms,
-					    .boot_ms = now_ms - env_monotonic_ms(ledger->env)};
+					    .boot_ms = now_ms - env_uptime_ms(ledger->env)};
 	return alias_write(ledger, alias_clock(&ledger->clock));
 }
 
@@ -30,48 +30,100 @@ static int has_only_old_operations(struct ledger *ledger, int64_t now_ms)
 	return ledger->rows->scan(ledger, &scan, &hit, 1);
 }
 
+static bool is_after_gap(const struct clock_mark *mark, int64_t now_ms, int64_t for_ms)
+{
+	return mark->resumed_ms && now_ms >= mark->resumed_ms - LAPSE_STEP_MS &&
+	       now_ms < mark->resumed_ms + for_ms;
+}
+
+static bool is_doubted(const struct clock_mark *mark, int64_t now_ms, int64_t for_ms)
+{
+	return mark->trusted_ms < mark->resumed_ms && is_after_gap(mark, now_ms, for_ms);
+}
+
+/* Short-lived gateways cannot use up the hour: one must run that long, or a day must pass. */
+static bool delays_purge(const struct ledger *ledger, int64_t now_ms)
+{
+	return is_after_gap(&ledger->clock, now_ms, LAPSE_BELIEVED_MS) ||
+	       (is_doubted(&ledger->clock, now_ms, GAP_MS) &&
+		env_uptime_ms(ledger->env) - ledger->started_ms < LAPSE_BELIEVED_MS);
+}
+
+static int write_gap(struct ledger *ledger, int64_t before_ms, int64_t now_ms)
+{
+	ledger->gap = (struct gap_mark){.before_ms = before_ms, .used_ms = now_ms};
+	return alias_write(ledger, alias_gap(&ledger->gap));
+}
+
 int gap_detect(struct ledger *ledger, struct store_purge *purge)
 {
 	const struct clock_mark *mark = &ledger->clock;
 	int64_t now_ms = lapse_now(&ledger->lapse, ledger->env), last_ms;
 	int r = alias_read(ledger, alias_clock(&ledger->clock));
 
-	last_ms = MAX(mark->trusted_ms, mark->resumed_ms);
-	if (r == 0 && last_ms && now_ms - last_ms > GAP_MS) {
-		bool is_confirmed = llabs(now_ms - env_monotonic_ms(ledger->env) - mark->boot_ms) <=
-				    LAPSE_STEP_MS;
+	ledger->started_ms = env_uptime_ms(ledger->env);
+	if (r == 0 && mark->resumed_ms)
+		r = alias_read(ledger, alias_gap(&ledger->gap));
+	if (r < 0)
+		return r;
+	last_ms = mark->resumed_ms ? MAX(mark->resumed_ms, ledger->gap.used_ms) : mark->trusted_ms;
+	r = last_ms ? now_ms - last_ms > GAP_MS : has_only_old_operations(ledger, now_ms);
+	if (r > 0) {
+		bool is_confirmed =
+			llabs(now_ms - ledger->started_ms - mark->boot_ms) <= LAPSE_STEP_MS;
 
-		r = write_mark(ledger, now_ms, is_confirmed ? now_ms : last_ms, now_ms);
-	} else if (r == 0 && !last_ms && (r = has_only_old_operations(ledger, now_ms)) > 0) {
-		r = write_mark(ledger, now_ms, now_ms, now_ms);
+		r = write_mark(ledger, now_ms, is_confirmed || !last_ms ? now_ms : last_ms, now_ms);
+		r = r < 0 ? r : write_gap(ledger, last_ms, now_ms);
 	}
-	if (gap_holds(ledger, now_ms))
+	if (is_after_gap(mark, now_ms, LAPSE_BELIEVED_MS))
 		purge->held_ms = mark->resumed_ms + LAPSE_BELIEVED_MS - now_ms;
-	return r != 0 || purge->held_ms ? r : gap_note_time(ledger, now_ms);
+	return r < 0 ? r : gap_note_time(ledger);
 }
 
-bool gap_holds(const struct ledger *ledger, int64_t now_ms)
+int64_t gap_purge_ms(struct ledger *ledger)
 {
-	int64_t resumed_ms = ledger->clock.resumed_ms;
+	int64_t now_ms = lapse_now(&ledger->lapse, ledger->env);
 
-	return resumed_ms && now_ms >= resumed_ms - LAPSE_STEP_MS &&
-	       now_ms < resumed_ms + LAPSE_BELIEVED_MS;
+	return delays_purge(ledger, now_ms) ? MIN(ledger->gap.before_ms, now_ms) : now_ms;
 }
 
-int gap_note_time(struct ledger *ledger, int64_t now_ms)
+int gap_note_time(struct ledger *ledger)
 {
+	int64_t now_ms = lapse_now(&ledger->lapse, ledger->env);
+
+	if (delays_purge(ledger, now_ms))
+		return now_ms - ledger->gap.used_ms < NOTE_EVERY_MS
+			       ? 0
+			       : write_gap(ledger, ledger->gap.before_ms, now_ms);
 	if (!ledger->clock.resumed_ms && llabs(now_ms - ledger->clock.trusted_ms) < NOTE_EVERY_MS)
 		return 0;
 	return write_mark(ledger, now_ms, now_ms, 0);
 }
 
-int64_t gap_lapse_now(struct ledger *ledger, const struct store_operation *record)
+/* A write that was made under the doubted clock has aged by that clock alone. */
+int64_t gap_trusted_ms(struct ledger *ledger, const struct store_operation *record)
 {
 	const struct clock_mark *mark = &ledger->clock;
+	const struct lapse *lapse = &ledger->lapse;
 	int64_t now_ms = lapse_now(&ledger->lapse, ledger->env);
-	bool is_earlier = !record || record->created_ms < mark->resumed_ms - LAPSE_STEP_MS;
+	int64_t jumped_ms = lapse->boot_ms + lapse->doubted_until_ms - LAPSE_BELIEVED_MS;
+	int64_t made_ms = record ? record->created_ms + LAPSE_STEP_MS : 0;
 
-	return is_earlier && mark->trusted_ms < mark->resumed_ms && gap_holds(ledger, now_ms)
-		       ? mark->trusted_ms
-		       : now_ms;
+	if (is_doubted(mark, now_ms, LAPSE_BELIEVED_MS) && made_ms < mark->resumed_ms)
+		return mark->trusted_ms;
+	return lapse->doubted_until_ms && made_ms < jumped_ms ? now_ms : ledger->now_ms;
+}
+
+/* After a short jump, the trusted time reaches the key's end before the hour is over. */
+int gap_refuse(struct ledger *ledger, struct store_command *claim)
+{
+	const struct lapse *lapse = &ledger->lapse;
+	int64_t now_ms = lapse_now(&ledger->lapse, ledger->env);
+	int64_t left_ms = MIN(lapse->doubted_until_ms - env_uptime_ms(ledger->env),
+			      lapse->boot_ms - lapse->trusted_boot_ms);
+
+	if (is_doubted(&ledger->clock, now_ms, LAPSE_BELIEVED_MS))
+		left_ms = MAX(left_ms, ledger->clock.resumed_ms + LAPSE_BELIEVED_MS - now_ms);
+	claim->claim.doubt_ms = MAX(left_ms, 1);
+	return STORE_CLOCK_DOUBTED;
 }

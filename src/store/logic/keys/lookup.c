@@ -65,20 +65,24 @@ static enum write_state state_of_record(const struct store_command *claim,
 	return record_write_state(record, 0);
 }
 
+/* 0, STORE_CLOCK_DOUBTED or a failure. */
 static int read_state(struct ledger *ledger, struct store_command *claim, int64_t op,
 		      enum write_state *out_state, struct store_operation **out_record)
 {
 	int64_t until_ms = INT64_MIN;
+	enum write_state trusted;
 	int r = ledger_read(ledger, op, claim->mem, out_record);
 
-	if (r == 0)
-		*out_state =
-			state_of_record(claim, *out_record, gap_lapse_now(ledger, *out_record));
-	if (r <= 0)
+	if (r == 0) {
+		*out_state = state_of_record(claim, *out_record, ledger->now_ms);
+		trusted = state_of_record(claim, *out_record, gap_trusted_ms(ledger, *out_record));
+	} else if (r > 0 && (r = ledger->rows->tombstone_get(ledger, op, &until_ms)) >= 0) {
+		*out_state = state_of_tombstone(claim, until_ms, ledger->now_ms);
+		trusted = state_of_tombstone(claim, until_ms, gap_trusted_ms(ledger, NULL));
+	} else {
 		return r;
-	r = ledger->rows->tombstone_get(ledger, op, &until_ms);
-	*out_state = state_of_tombstone(claim, until_ms, gap_lapse_now(ledger, NULL));
-	return MIN(r, 0);
+	}
+	return claim->claim.doubts_clock && trusted != *out_state ? gap_refuse(ledger, claim) : 0;
 }
 
 /* A write from before an approval rule was added must not be sent without that approval. */
@@ -113,7 +117,7 @@ static int by_idempotency_key(struct ledger *ledger, struct store_command *claim
 		r = read_state(ledger, claim, op, &facts.write, &record);
 	if (r == 0 && facts.write == WRITE_UNSENT)
 		r = compare_unsent(ledger, claim, record, &facts);
-	if (r < 0)
+	if (r < 0 || r == STORE_CLOCK_DOUBTED)
 		return r;
 	verdict = retry_decide(&facts);
 	if (verdict == RETRY_SEND) {
@@ -174,6 +178,16 @@ static int read_details(struct ledger *ledger, struct store_command *claim,
 	return 0;
 }
 
+static int judge_hit(struct ledger *ledger, const struct store_command *claim, int64_t now_ms,
+		     struct declared_hit *hit)
+{
+	int r = declared_keys_read_standing(ledger, hit->record, now_ms, hit);
+
+	if (r == 0)
+		content_keys_judge_hold(claim->claim.declared, now_ms, hit);
+	return r;
+}
+
 static int read_hit(struct ledger *ledger, struct store_command *claim, int64_t op,
 		    struct declared_lookup *lookup)
 {
@@ -188,9 +202,7 @@ static int read_hit(struct ledger *ledger, struct store_command *claim, int64_t 
 	}
 	r = ledger_read(ledger, op, claim->mem, &hit->record);
 	if (r == 0)
-		r = declared_keys_read_standing(ledger, hit->record, hit);
-	if (r == 0)
-		content_keys_judge_hold(ledger, claim->claim.declared, hit);
+		r = judge_hit(ledger, claim, ledger->now_ms, hit);
 	if (r != 0 || (lookup->kind != LOOKUP_OWN && !hit->holds_key && !hit->is_unreported &&
 		       !hit->record->is_per_content))
 		return r;
@@ -262,6 +274,27 @@ int lookup_refresh(struct ledger *ledger, struct store_command *claim)
 	return declared->found == declared->seen ? 0 : STORE_EXISTS;
 }
 
+/* STORE_CLOCK_DOUBTED if only a doubted clock keeps an earlier write from stopping the claim. */
+static int check_clock(struct ledger *ledger, struct store_command *claim)
+{
+	const struct store_declared *declared = claim->claim.declared;
+
+	for (size_t i = 0; i < declared->count; i++) {
+		const struct declared_hit *hit = &declared->lookups[i].hit;
+		struct declared_hit trusted = {.record = hit->record};
+		int64_t trusted_ms = hit->record ? gap_trusted_ms(ledger, hit->record) : INT64_MAX;
+		int r = trusted_ms < ledger->now_ms ? judge_hit(ledger, claim, trusted_ms, &trusted)
+						    : 0;
+
+		if (r < 0)
+			return r;
+		if (trusted.holds_key > hit->holds_key || trusted.is_recent > hit->is_recent ||
+		    trusted.is_untold > hit->is_untold)
+			return gap_refuse(ledger, claim);
+	}
+	return 0;
+}
+
 static int by_business_key(struct ledger *ledger, struct store_command *claim, bool *out_changes,
 			   struct claim_step *out)
 {
@@ -271,6 +304,8 @@ static int by_business_key(struct ledger *ledger, struct store_command *claim, b
 	if (r != 0)
 		return r;
 	r = lookup_refresh(ledger, claim);
+	if (r == 0 && claim->claim.doubts_clock && declared->step != DECLARED_LOOK)
+		r = check_clock(ledger, claim);
 	if (r == 0)
 		*out = (struct claim_step){declared->step, find_target(claim)};
 	if (r != STORE_EXISTS || declared->lookups[0].kind == LOOKUP_OWN)

@@ -21,9 +21,13 @@ static int judge(struct ledger *ledger, struct store_command *claim,
 
 	if (is_shared != 0)
 		return is_shared < 0 ? is_shared : 0;
-	return claim_may_duplicate(claim, other, gap_lapse_now(ledger, other)) &&
-			       claim_changes_credential(claim, other)
-		       ? STORE_CREDENTIAL_CHANGED
+	if (!claim_changes_credential(claim, other))
+		return 0;
+	if (claim_may_duplicate(claim, other, ledger->now_ms))
+		return STORE_CREDENTIAL_CHANGED;
+	return claim->claim.doubts_clock &&
+			       claim_may_duplicate(claim, other, gap_trusted_ms(ledger, other))
+		       ? gap_refuse(ledger, claim)
 		       : 0;
 }
 

@@ -9,7 +9,6 @@
 #include "core/rules/tool_call.h"
 #include "core/token.h"
 #include "store/logic/keys/declared_keys.h"
-#include "store/logic/keys/gap.h"
 #include "store/logic/rules.h"
 
 #include <sys/param.h>
@@ -76,7 +75,7 @@ int remembered_describe(struct ledger *ledger, const struct ledger_rule *rule, s
 	int r = 0;
 
 	if (write->origin.flags & ORIGIN_TASK && !record_is_dormant(write))
-		r = declared_keys_holds(ledger, write);
+		r = declared_keys_holds(ledger, write, ledger->now_ms);
 	key->is_in_task = r > 0;
 	if (r >= 0 && write->state == STATE_FAILED)
 		r = ledger_read_status(ledger, write);
@@ -85,7 +84,7 @@ int remembered_describe(struct ledger *ledger, const struct ledger_rule *rule, s
 	if (r < 0)
 		return r;
 	if (was_protected(write) && stops_retries(write) && !permit.op &&
-	    end_ms(write, rule) > gap_lapse_now(ledger, write))
+	    end_ms(write, rule) > ledger->now_ms)
 		key->remembered_by = has_client_key(write, rule) ? REMEMBERED_BY_CLIENT_KEY
 								 : REMEMBERED_BY_CONTENT;
 	return key->is_in_task || key->remembered_by;
