@@ -324,8 +324,10 @@ int64_t call_be_patient(struct call *call)
 
 void call_leave_queue(struct call *call)
 {
-	if (!call->is_held && !list_is_empty(&call->patience.link))
-		loop_timer_start(call->client->loop, &call->patience, 0);
+	if (!call->slot.share || call->slot.held)
+		return;
+	loop_timer_cancel(&call->patience);
+	waited_too_long(&call->patience);
 }
 
 void call_cancel(struct call *call)

@@ -20,14 +20,20 @@ static bool is_in_the_way(const struct forward *forward)
 	return client_has_queue(forward->call.client) || memory.used > memory.limit / 2;
 }
 
-static void review_sent(struct forward *forward, bool has_left, bool is_silent, int64_t now_ms)
+static bool has_left(const struct forward *forward)
+{
+	return forward->has_left && forward->has_left(forward);
+}
+
+static void review_sent(struct forward *forward, int64_t now_ms)
 {
 	struct overdue *it = &forward->overdue;
+	bool is_silent = pause_is_silent(forward->ticket->pause, now_ms);
 	bool is_hung, is_needed = is_in_the_way(forward);
 
 	if (is_silent)
 		it->silent_ms = now_ms;
-	is_hung = it->silent_ms || (has_left && now_ms - it->sent_ms >= HUNG_MS);
+	is_hung = it->silent_ms || (now_ms - it->sent_ms >= HUNG_MS && has_left(forward));
 	if (is_needed || is_silent || pause_may_begin(forward->ticket))
 		pause_request_check(forward->ticket, now_ms + CHECKS_FOR_MS);
 	/* A trial keeps all other writes waiting. */
@@ -36,33 +42,30 @@ static void review_sent(struct forward *forward, bool has_left, bool is_silent, 
 		pause_record_hung(forward);
 	}
 	/* An upstream that has been back for so long has lost the request. */
-	it->is_given_up = is_hung && (has_left || !forward->has_left) &&
+	it->is_given_up = is_hung && (!forward->has_left || has_left(forward)) &&
 			  (is_needed || (it->silent_ms && now_ms - it->silent_ms >= HUNG_MS));
 	if (it->is_given_up)
 		forward_abandon(forward);
 }
 
+/* A write that waits for a connection is not sent into a hang, or long after its client has left.
+ */
 static void review(struct loop_sweeper *sweeper, int64_t now_ms)
 {
 	struct forward *forward = list_entry(sweeper, struct forward, overdue.sweeper);
+	struct pause_ticket *ticket = forward->ticket;
 	struct overdue *it = &forward->overdue;
-	struct upstream_pause *pause;
-	bool has_left;
 
-	if (!forward->call.sends)
+	if (!forward->call.sends) {
 		it->sent_ms = now_ms;
-	if (now_ms - it->began_ms < PAUSE_OVERDUE_MS || it->is_given_up)
-		return;
-	pause = pause_attach(forward->ticket);
-	if (!pause)
-		return;
-	has_left = forward->has_left && forward->has_left(forward);
-	if (now_ms - it->sent_ms >= PAUSE_OVERDUE_MS) {
-		pause->overdue_count += !it->is_listed;
+		if ((pause_attach(ticket, false) && pause_is_silent(ticket->pause, now_ms)) ||
+		    (now_ms - it->began_ms >= PAUSE_OVERDUE_MS && has_left(forward)))
+			call_leave_queue(&forward->call);
+	} else if (now_ms - it->sent_ms >= PAUSE_OVERDUE_MS && !it->is_given_up &&
+		   pause_attach(ticket, true)) {
+		ticket->pause->overdue_count += !it->is_listed;
 		it->is_listed = true;
-		review_sent(forward, has_left, pause_is_silent(pause, now_ms), now_ms);
-	} else if (has_left || pause_is_silent(pause, now_ms)) {
-		call_leave_queue(&forward->call);
+		review_sent(forward, now_ms);
 	}
 }
 

@@ -188,9 +188,9 @@ enum breaker_verdict pause_admit(struct pause_ticket *ticket, int64_t *out_retry
 	return verdict;
 }
 
-struct upstream_pause *pause_attach(struct pause_ticket *ticket)
+struct upstream_pause *pause_attach(struct pause_ticket *ticket, bool is_overdue)
 {
-	return ticket->pause = pause_of(ticket, true);
+	return ticket->pause = pause_of(ticket, is_overdue);
 }
 
 bool pause_may_begin(const struct pause_ticket *ticket)

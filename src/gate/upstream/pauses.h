@@ -75,8 +75,8 @@ enum breaker_verdict pause_admit(struct pause_ticket *ticket, int64_t *out_retry
 /* Learns from an attempt that has ended, or whose status is below 400. */
 void pause_record(const struct forward *forward, bool has_ended);
 
-/* The breaker of an overdue write's upstream, which may be new. NULL: it has none. */
-struct upstream_pause *pause_attach(struct pause_ticket *ticket);
+/* Sets and returns ticket->pause, which an overdue write creates if need be. NULL: it has none. */
+struct upstream_pause *pause_attach(struct pause_ticket *ticket, bool is_overdue);
 
 /* These three need pause_attach(). Could the overdue writes complete a pause's failures? */
 bool pause_may_begin(const struct pause_ticket *ticket);

@@ -115,6 +115,22 @@ def test_slow_api_is_not_paused(shop: SlowShop) -> None:
     assert (shop.metric('pauses_total'), shop.metric('unknown_total'), len(shop.api.seen('/pay'))) == (0, 0, 4)
 
 
+def test_write_that_waited_for_a_connection_outlasts_its_client(shop: SlowShop) -> None:
+    first, second = Hold(), Hold()
+    shop.api.plan('/pay', held(first, answer(201)), held(second, answer(201)))
+    shop.open({}, max_connections=1)
+    shop.begin_all(1)
+    queued = shop.begin()
+    shop.wait(15)
+    first.release()
+    second.wait_entered()
+    queued.close()
+    shop.wait(15)
+    second.release()
+    eventually(lambda: shop.metric('attempts_total') == 2)
+    assert shop.metric('unknown_total') == 0
+
+
 def test_slow_api_with_a_downstream_key_is_not_paused(shop: SlowShop) -> None:
     shop.api.always('/pay', hang())
     shop.open(KEY)
@@ -145,14 +161,16 @@ def test_hang_pauses_and_a_late_response_still_counts(shop: SlowShop) -> None:
 @pytest.mark.every_case
 @pytest.mark.parametrize('pause', [True, False])
 def test_hung_writes_without_clients_free_their_connections(shop: SlowShop, pause: bool) -> None:
-    """The API recovers, but never answers what it has received. A write that waited for them is not sent late."""
+    """The API recovers, but never answers what it has received. Writes that wait for them are not sent."""
     shop.api.default = hang()
     shop.open({}, max_connections=3, pause=pause)
     for each in [*shop.begin_all(3), shop.begin()]:
         each.close()
-    shop.wait(24)
+    shop.wait(20)
+    late = shop.begin()
     read = shop.begin('/read', 'GET')
     shop.wait_until(lambda: shop.api.seen('/read'), 15)
+    assert late.read_response().outcome == 'not_sent'
     read.abort()
     shop.respond(201)
     shop.wait_until(lambda: shop.send().status == 201, 10)
