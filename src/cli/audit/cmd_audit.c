@@ -5,6 +5,7 @@
  * a copy. Only --state opens a store, of a gate that does not run, and its data keys.
  */
 #include "audit/format/cosignature.h"
+#include "audit/publish/remote.h"
 #include "audit/search/audit_read.h"
 #include "audit/verify/verify.h"
 #include "base/err.h"
@@ -39,7 +40,7 @@ static const struct command_option verify_options[] = {
 	{"--state", "DATA", "also compare this data directory's operations with the log"},
 	{"--proof", "FILE", "verify a file from audit prove or op explain instead of a log"},
 	{"--json", NULL, "print one JSON object"},
-	{"--config", "FILE", "read the data directory and master_key from this configuration"},
+	{"--config", "FILE", "read data, master_key and audit.anchors from this file"},
 };
 
 static int exit_status(enum verify_result result)
@@ -92,9 +93,8 @@ static int list_watched(void *state, int (*visit)(void *visitor, struct str name
 	return watched->log->list(watched->log->state, visit, visitor);
 }
 
-static int verify(const char *path, struct verify_order *order, bool is_json)
+static int verify(const char *path, struct verify_order *order, struct verify_report *out_report)
 {
-	struct verify_report report;
 	struct log_folder folder;
 	int r = log_folder_open(&folder, path);
 
@@ -107,7 +107,7 @@ static int verify(const char *path, struct verify_order *order, bool is_json)
 
 		order->log = &(struct log_reader){read_watched, list_watched, &watched};
 		progress_begin(&watched.progress, "Verifying the audit log, bytes", 0);
-		r = verify_log(order, &report);
+		r = verify_log(order, out_report);
 		progress_end(&watched.progress);
 		order->log = NULL;
 		log_folder_close(&folder);
@@ -115,6 +115,65 @@ static int verify(const char *path, struct verify_order *order, bool is_json)
 	if (r != 0) {
 		command_message("cannot read all of %s: %s", path, fail_text(r));
 		return EXIT_NOT_SO;
+	}
+	return EXIT_DONE;
+}
+
+/* False after a message. */
+static bool read_anchor(const char *anchor, struct buf *out)
+{
+	char path[VERIFY_PATH_MAX], why[REPORT_MAX];
+	struct remote_answer answer = {.body = out};
+
+	buf_clear(out);
+	snprintf(path, sizeof(path), "%s/checkpoint", anchor);
+	if (!remote_is_url(str_from(anchor)))
+		return command_read_file(path, out);
+	if (remote_ask(&(struct remote_call){REMOTE_GET, path}, &answer, why, sizeof(why)) != 0)
+		command_message("cannot read %s: %s", path, why);
+	else if (answer.status != 200)
+		command_message("cannot read %s: status %ld", path, answer.status);
+	else
+		return true;
+	return false;
+}
+
+/*
+ * Compares the log with --since and with each distinct checkpoint of the file's anchors, and prints
+ * the first failure. With --since, an anchor may be out of reach.
+ */
+static int verify_anchored(const char *path, const struct settings *settings,
+			   struct verify_order order, bool is_json)
+{
+	const struct text_list anchors = settings ? settings->audit.anchors : (struct text_list){0};
+	bool has_since = order.since.at, has_report = has_since, lacks_anchor = false;
+	struct verify_report report = {.result = VERIFY_OK};
+	int status = has_since ? verify(path, &order, &report) : EXIT_DONE;
+	struct hash last = {0}, digest;
+	struct buf checkpoint;
+
+	buf_init(&checkpoint, NOTE_SIZE_MAX);
+	for (size_t i = 0; i < anchors.count && !status && !exit_status(report.result); i++) {
+		if (!read_anchor(anchors.texts[i].at, &checkpoint)) {
+			lacks_anchor = !has_since;
+			continue;
+		}
+		order.since = str_of(checkpoint.len ? checkpoint.at : "", checkpoint.len);
+		hash_bytes(order.since.at, order.since.len, &digest);
+		if (!hash_equal(&digest, &last))
+			status = verify(path, &order, &report);
+		last = digest;
+		has_report = true;
+	}
+	if (!has_report)
+		status = verify(path, &order, &report);
+	buf_fini(&checkpoint);
+	if (status != EXIT_DONE)
+		return status;
+	if (lacks_anchor && !exit_status(report.result)) {
+		report.result = VERIFY_MISSING_ANCHOR;
+		snprintf(report.why, sizeof(report.why),
+			 "an anchor cannot be read; give a copy of its checkpoint as --since");
 	}
 	print(&report, is_json);
 	return exit_status(report.result);
@@ -190,7 +249,7 @@ static int verify_all(const struct command_call *call, struct verify_order *orde
 	if (status == EXIT_DONE) {
 		snprintf(path, sizeof(path), "%s%s", named ? named : place.data,
 			 !named || is_data_directory(named) ? "/audit" : "");
-		status = verify(path, order, is_json);
+		status = verify_anchored(path, place.settings, *order, is_json);
 		if (state)
 			state_status = compare_state(&place, is_json);
 	}
@@ -243,8 +302,8 @@ static const struct command command_verify = {
 		"copy.\n\n"
 		"Rehashes every entry and checks the signatures without decrypting anything,\n"
 		"then prints counts, the tree head and the first bad entry. A rollback is\n"
-		"detected only with --since or --witness. Use the first epoch's KEY, so that a\n"
-		"stolen current key cannot be used to forge old entries.\n\n"
+		"detected only with --since, --witness or the file's anchors. Use the first\n"
+		"epoch's KEY, so that a stolen current key cannot forge old entries.\n\n"
 		"--state needs the data keys and a stopped gateway. It rebuilds operations from "
 		"the\n"
 		"log and reports each whose state, attempt number, owner, fingerprint, response "
