@@ -117,7 +117,7 @@ static void exec_gateway(const char *data, const struct attach_hello *with, int 
 {
 	char path[PATH_MAX], folder[PATH_MAX];
 	const char *program = find_program(is_last_try, path);
-	const char *config = with->config, *options[4] = {0}, **option = options;
+	const char *config = with->config, *options[5] = {0}, **option = options;
 	pid_t pid = setsid() < 0 ? -1 : fork();
 	sigset_t none;
 
@@ -136,12 +136,14 @@ static void exec_gateway(const char *data, const struct attach_hello *with, int 
 		*option++ = "--config";
 		*option++ = config;
 	}
+	if (config[0] && with->is_found)
+		*option++ = "--found";
 	if (with->upstream[0]) {
 		*option++ = "--upstream";
 		*option = with->upstream;
 	}
 	execl(program, path, "serve", "--background", "--data", data, options[0], options[1],
-	      options[2], options[3], (char *)NULL);
+	      options[2], options[3], options[4], (char *)NULL);
 }
 
 static bool sends_writes(const struct attach_hello *hello)
@@ -149,11 +151,8 @@ static bool sends_writes(const struct attach_hello *hello)
 	return attach_is_session(hello) || hello->purpose == ATTACH_RUN;
 }
 
-/* An operator's command gets the directory's last settings. */
-static enum attach_status choose_settings(struct attach_client *attach, struct attach_hello *with)
+static enum attach_status check_file(struct attach_client *attach, const struct attach_hello *with)
 {
-	if (!sends_writes(with))
-		attach_background_config(attach->data, with);
 	if (with->config[0] && access(with->config, R_OK) != 0)
 		return attach_reply_set(
 			&attach->reply, ATTACH_FAILED,
@@ -185,7 +184,7 @@ static enum attach_status start_gateway(struct attach_client *attach, int direct
 
 	if (geteuid() != 0 && store_is_another_users(attach->data))
 		return failed(attach, "none is running, and another user owns the directory");
-	if (choose_settings(attach, &with) != ATTACH_OK)
+	if (check_file(attach, &with) != ATTACH_OK)
 		return attach->reply.status;
 	if (!realpath(attach->data, data) || !attach_remember(turn, data, named) ||
 	    pipe2(report, O_CLOEXEC) != 0)

@@ -9,7 +9,7 @@
 
 struct attach_client {
 	const char *data; /* an existing directory */
-	bool may_start;	  /* a background gateway, with hello.config or else its last one */
+	bool may_start;	  /* a background gateway, with hello.config */
 	struct attach_hello hello;
 	const int *pipes; /* for a session */
 	/* Optional. Gets a line for the user if an older gateway stays. */

@@ -69,6 +69,8 @@ struct attach_hello {
 
 	/* The settings */
 	char config[PATH_MAX];	      /* canonical path; or empty */
+	char link[PATH_MAX];	      /* as it was given, if that is through a symbolic link */
+	bool is_found;		      /* the user did not name it, so it must be trusted */
 	char upstream[PATH_MAX];      /* --upstream; or empty */
 	char previous_file[PATH_MAX]; /* the directory's last file, unless it is `config` */
 	uint32_t environment_len;

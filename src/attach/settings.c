@@ -124,6 +124,7 @@ static bool open_in_serve(struct attach_listener *listener, struct attach_guest 
 		return false;
 	}
 	source->file = listener->gate->config_file;
+	source->is_found = false;
 	if (guest->hello.config[0])
 		return open_project(listener, guest, source, reply);
 	source->environment = str_of(NULL, 0);
@@ -136,6 +137,8 @@ bool attach_settings_open(struct attach_listener *listener, struct attach_guest 
 	const struct attach_hello *hello = &guest->hello;
 	struct project_source source = {
 		.file = hello->config[0] ? hello->config : NULL,
+		.link = hello->link[0] ? hello->link : NULL,
+		.is_found = hello->is_found,
 		.upstream = hello->upstream[0] ? hello->upstream : NULL,
 		.environment = str_of(hello->environment,
 				      MIN(hello->environment_len, sizeof(hello->environment))),

@@ -21,7 +21,9 @@
 #include <errno.h>
 #include <stdarg.h>
 #include <string.h>
+#include <strings.h>
 #include <time.h>
+#include <unistd.h>
 
 enum { LEADING_MAX = 16, TIME_MEMORY = 4096 };
 
@@ -513,6 +515,18 @@ int command_needs_config(const char *subject)
 {
 	command_message("%s needs --config; write a file with counterfoil init", subject);
 	return EXIT_USAGE;
+}
+
+bool command_confirm(const char *question)
+{
+	char answer[64] = "";
+
+	fflush(stdout);
+	fprintf(stderr, "%s [y/N] ", question);
+	if (!fgets(answer, sizeof(answer), stdin) || !isatty(STDIN_FILENO))
+		fputc('\n', stderr);
+	answer[strcspn(answer, "\r\n")] = '\0';
+	return strcasecmp(answer, "y") == 0 || strcasecmp(answer, "yes") == 0;
 }
 
 void command_notify(const char *text)

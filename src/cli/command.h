@@ -161,6 +161,9 @@ int short_id_result(const struct short_id_search *search, const char *among,
 /* Reads up to out->max bytes of a file, or of standard input for "-". False after a message. */
 bool command_read_file(const char *path, struct buf *out);
 
+/* Asks on stderr, and reads "y" or "yes" from standard input. */
+bool command_confirm(const char *question);
+
 /* The commands, one a file. */
 extern const struct command command_serve;
 extern const struct command command_run_agent;

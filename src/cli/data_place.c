@@ -25,14 +25,21 @@ static bool is_only_beside(const char *file, struct settings *settings)
 /* A file that `serve` cannot use may be for `run`: without upstreams, and with paths beside it. */
 static int load(const char *config, struct data_place *place)
 {
-	const struct settings_override for_run = {.is_background = true};
+	bool is_found = local_is_found_file(config);
+	const struct settings_override for_serve = {.trust.origin =
+							    is_found ? FILE_FOUND : FILE_NAMED};
+	const struct settings_override for_run = {.is_background = true, .trust = for_serve.trust};
 	struct settings_report report;
 	char path[PATH_MAX];
 	int r;
 
+	if (is_found && found_file_confirm(config, NULL, false) != EXIT_DONE)
+		return EXIT_USAGE;
 	settings_report_init(&report);
-	r = settings_load(config, NULL, &place->settings, &report);
-	if (r >= 0 && realpath(config, path) && (r != 0 || is_only_beside(path, place->settings))) {
+	r = settings_load(config, &for_serve, &place->settings, &report);
+	if (r >= 0 && realpath(config, path) &&
+	    (r != 0 || (is_found && str_starts_with(str_from(config), STR("../"))) ||
+	     is_only_beside(path, place->settings))) {
 		settings_free(place->settings);
 		place->settings = NULL;
 		settings_report_fini(&report);

@@ -24,7 +24,7 @@
 
 enum { PROJECTS_LISTED_MAX = 8 };
 
-static char resumed[PATH_MAX];
+static char resumed[PATH_MAX], found_config[PATH_MAX];
 
 const char *local_named_directory(void)
 {
@@ -93,11 +93,13 @@ static const char *announce(const char *data)
 
 bool local_name_unused_file(const char *used)
 {
+	const char *file = found_file();
 	char path[PATH_MAX];
 
-	if (getenv(ATTACH_DRILL_VARIABLE) || !realpath(LOCAL_FILE, path) || strcmp(path, used) == 0)
+	if (getenv(ATTACH_DRILL_VARIABLE) || !file || !realpath(file, path) ||
+	    strcmp(path, used) == 0)
 		return false;
-	command_message("not using ./" LOCAL_FILE "; to use it, add --config " LOCAL_FILE);
+	command_message("not using %s; to use it, add --config %s", file, file);
 	return true;
 }
 
@@ -128,20 +130,22 @@ const char *local_printed_data(void)
 
 static const char *file_here(void)
 {
-	return is_absent(".", LOCAL_FILE) && is_absent(LOCAL_DIRECTORY, ".") ? LOCAL_SERVED_FILE
-									     : LOCAL_FILE;
+	const char *file = found_file();
+
+	if (is_absent(".", LOCAL_FILE) && is_absent(LOCAL_DIRECTORY, ".") &&
+	    file_is_version_2(LOCAL_SERVED_FILE, NULL))
+		return "./" LOCAL_SERVED_FILE;
+	return file ? file : "./" LOCAL_FILE;
 }
 
 /* The data directory of the file here, which may not exist. The service's needs its own file. */
 static const char *declared_directory(void)
 {
 	static char path[PATH_MAX];
-	const char *file = file_here();
 
-	if (!file_version_2_data(file, path, sizeof(path)))
-		return is_absent(LOCAL_DIRECTORY, ".") && file_is_version_2(file, NULL)
-			       ? LOCAL_DIRECTORY
-			       : NULL;
+	if (!found_file_data(file_here(), path) ||
+	    (local_is_same_path(path, LOCAL_DIRECTORY) && !file_has_setting(file_here(), "data")))
+		return NULL;
 	return strcmp(path, SERVICE_DIRECTORY) != 0 || access(SERVICE_CONFIG, F_OK) != 0 ? path
 											 : NULL;
 }
@@ -205,10 +209,10 @@ static bool prefers_project(const char *project)
 	if (!project || (is_absent(project, "lock") && local_has_no_store(project)) ||
 	    !realpath(LOCAL_DIRECTORY, local) || !realpath(project, own) || strcmp(local, own) == 0)
 		return false;
-	command_message("warning: ./" LOCAL_FILE
-			" has its store in %s, but %s exists too; name the one that you mean, or "
+	command_message("warning: %s has its store in %s, but %s exists too; name the one that you "
+			"mean, or "
 			"move the unused one away",
-			own, local);
+			file_here(), own, local);
 	return is_running(project) && !is_running(LOCAL_DIRECTORY);
 }
 
@@ -243,8 +247,14 @@ static const char *find_directory(bool skips_local, const char **out_config)
 	if (!declared || skips_local)
 		return user ? announce(user) : NULL;
 	/* A command for this project must not change another store. */
-	*out_config = strstr(declared, "${") ? file_here() : NULL;
+	snprintf(found_config, sizeof(found_config), "%s", file_here());
+	*out_config = strstr(declared, "${") ? found_config : NULL;
 	return *out_config ? NULL : declared;
+}
+
+bool local_is_found_file(const char *config)
+{
+	return config == found_config;
 }
 
 const char *local_default_directory(const char **out_config)
@@ -366,26 +376,63 @@ int local_make_directory(const char *data)
 	return EXIT_NOT_SO;
 }
 
-int local_gateway_ask(struct attach_client *attach)
+/* A deleted checkout leaves its writes in a shared directory, which must stay within reach. */
+static void choose_file(struct attach_client *attach, const char *config)
 {
+	struct attach_hello *hello = &attach->hello;
+	bool is_named = config && !local_is_found_file(config);
+	char data[PATH_MAX];
+
+	if (attach_background_config(attach->data, hello))
+		attach->may_start = hello->config[0] || !found_data_is_foreign(attach->data);
+	if (hello->config[0] && access(hello->config, F_OK) != 0 && errno != EACCES) {
+		if (!config && found_file_data(file_here(), data) &&
+		    local_is_same_path(data, attach->data))
+			config = file_here();
+		if (!config || !realpath(config, hello->config))
+			hello->config[0] = '\0';
+		hello->upstream[0] = '\0';
+	}
+	hello->is_found = !is_named || !local_is_same_path(config, hello->config);
+}
+
+static int confirm_file(const struct attach_client *attach)
+{
+	return attach->may_start && attach->hello.config[0] && attach->hello.is_found
+		       ? found_file_confirm(attach->hello.config, attach->data, true)
+		       : EXIT_DONE;
+}
+
+int local_gateway_ask(struct attach_client *attach, const char *config)
+{
+	bool was_running = is_running(attach->data);
+
 	attach->show_progress = command_notify;
 	snprintf(attach->hello.version, sizeof(attach->hello.version), "%s", command_version);
-	if (attach_connect(attach) == ATTACH_OK)
+	choose_file(attach, config);
+	if (!was_running && confirm_file(attach) != EXIT_DONE)
+		return EXIT_USAGE;
+	/* The running one may have been stopping, or of an older release. */
+	if (attach_connect(attach) != ATTACH_OK && was_running && !is_running(attach->data)) {
+		if (confirm_file(attach) != EXIT_DONE)
+			return EXIT_USAGE;
+		attach_connect(attach);
+	}
+	if (attach->reply.status == ATTACH_OK)
 		close(attach->fd);
 	else
 		command_message("%s", attach->reply.text);
 	return (int)attach->reply.status;
 }
 
-int local_gateway_resume(const char *data)
+int local_gateway_resume(const char *data, const char *config)
 {
-	struct attach_client attach = {
-		.data = data, .may_start = true, .hello.purpose = ATTACH_PING};
+	struct attach_client attach = {.data = data, .hello.purpose = ATTACH_PING};
 	int status;
 
 	if (!attach_background_config(data, &attach.hello))
 		return EXIT_DONE;
-	status = local_gateway_ask(&attach);
+	status = local_gateway_ask(&attach, config);
 	if (status == EXIT_DONE)
 		snprintf(resumed, sizeof(resumed), "%s", data);
 	return status;

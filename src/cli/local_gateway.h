@@ -3,13 +3,11 @@
 #define CLI_LOCAL_GATEWAY_H
 
 #include "attach/client.h"
+#include "cli/found_file.h"
 
-#define LOCAL_DIRECTORY	  "./counterfoil-data"
-#define LOCAL_FILE	  "counterfoil.yaml"
-#define LOCAL_SERVED_FILE "gate.yaml"
 /* Below the home directory: the parent of the data directories in generated files. */
-#define LOCAL_USER	  "/.local/state/counterfoil/gate"
-#define LOCAL_PROJECTS	  "/.local/state/counterfoil/projects/"
+#define LOCAL_USER     "/.local/state/counterfoil/gate"
+#define LOCAL_PROJECTS "/.local/state/counterfoil/projects/"
 
 /* The value of COUNTERFOIL_DATA; NULL if it is unset or empty. */
 const char *local_named_directory(void);
@@ -19,7 +17,7 @@ const char *local_user_directory(void);
 
 /*
  * The data directory of a command that was given none: the named one, or else the first in use of
- * LOCAL_DIRECTORY, LOCAL_FILE's or LOCAL_SERVED_FILE's, the packaged service's and the per-user
+ * LOCAL_DIRECTORY, found_file()'s or LOCAL_SERVED_FILE's, the packaged service's and the per-user
  * one, which is named on stderr, except in a terminal beside its file. NULL if none is. *out_config
  * is the packaged service's configuration if it applies, or NULL.
  *
@@ -32,13 +30,16 @@ const char *local_default_directory(const char **out_config);
 /* The same, but skips LOCAL_DIRECTORY of a stopped `serve`. Not for what a script may ask. */
 const char *local_gateway_directory(const char **out_config);
 
+/* Whether `config` is a project's file from *out_config of those two, which must be trusted. */
+bool local_is_found_file(const char *config);
+
 /* The per-user directory, if it exists and a stopped `serve` has LOCAL_DIRECTORY; or NULL. */
 const char *local_hidden_directory(void);
 
 /* Whether a command finds `data` without --data or COUNTERFOIL_DATA, whichever gateways run. */
 bool local_is_only_default(const char *data);
 
-/* Names the working directory's LOCAL_FILE, unless its absolute path is `used`. True: it did. */
+/* Names found_file(), unless its absolute path is `used`. True: it did. */
 bool local_name_unused_file(const char *used);
 
 /* The `data` of a file that is printed in the working directory, as YAML. Static memory. */
@@ -58,11 +59,14 @@ bool local_has_no_store(const char *data);
 /* Creates a private data directory and its parents. */
 int local_make_directory(const char *data);
 
-/* Sends a hello that has no pipes. */
-int local_gateway_ask(struct attach_client *attach);
+/*
+ * Sends an operator's hello. If the directory had a background gateway, it is restarted with its
+ * last file, or with the command's `config`, which may be NULL, if that one is gone.
+ */
+int local_gateway_ask(struct attach_client *attach, const char *config);
 
 /* Restarts the directory's background gateway, if it had one. */
-int local_gateway_resume(const char *data);
+int local_gateway_resume(const char *data, const char *config);
 /* The directory whose background gateway that call reached, or NULL. */
 const char *local_gateway_resumed(void);
 

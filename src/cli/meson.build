@@ -2,6 +2,7 @@ cli_sources = files(
   'aliases.c',
   'command.c',
   'data_place.c',
+  'found_file.c',
   'local_gateway.c',
   'openssl_config.c',
   'suggest.c')

@@ -73,6 +73,7 @@ void settings_report_init(struct settings_report *report)
 	report->count = 0;
 	report->left_out = 0;
 	report->warnings = NULL;
+	report->untrusted.what = NULL;
 	report->lacks_version = report->has_non_profile_setting = false;
 	arena_init(&report->mem, REPORT_MEMORY_MAX);
 }

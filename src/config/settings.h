@@ -18,6 +18,7 @@
 
 #include "base/arena.h"
 #include "base/buf.h"
+#include "base/hash.h"
 #include "base/log.h"
 #include "base/str.h"
 #include "core/command/action.h"
@@ -471,6 +472,19 @@ struct settings_run_upstream {
 	const char *name, *profile, *url;
 };
 
+enum file_origin {
+	FILE_UNCHECKED, /* it is only inspected */
+	FILE_NAMED,	/* by the user, so its content is recorded as trusted */
+	FILE_FOUND,	/* it loads only if its content is recorded, or harmless */
+};
+
+struct settings_trust {
+	enum file_origin origin;
+	const char *data;	     /* the directory of the gateway that gets the file; or NULL */
+	const char *objection;	     /* why harmless content needs a record too; or NULL */
+	const struct hash *accepted; /* content that the user has just accepted; or NULL */
+};
+
 /* Options of the command line, which win over the file. NULL: not given. */
 struct settings_override {
 	const char *listen;   /* --listen */
@@ -482,6 +496,7 @@ struct settings_override {
 	const char *store;    /* --store */
 	bool is_background;   /* --background: no data listener, so no upstream is needed */
 	bool hides_link;      /* --no-sign-in-link */
+	struct settings_trust trust;
 	const struct settings_run_upstream *run_upstreams;
 	size_t run_upstream_count;
 	struct str environment;	    /* NAME=value, each with a NUL; `at` NULL: this process's */
@@ -516,7 +531,9 @@ struct settings_report {
 	const struct settings_warning *warnings; /* borrowed; set it to have them printed too */
 	bool lacks_version;	      /* the file has settings but no `version`, so none was read */
 	bool has_non_profile_setting; /* a profile sets what only a configuration file may */
-	struct arena mem;	      /* the strings */
+	struct settings_error untrusted; /* a copy of the error that says so; `what` NULL: none */
+	struct hash untrusted_content;	 /* for settings_trust.accepted */
+	struct arena mem;		 /* the strings */
 };
 
 void settings_report_init(struct settings_report *report);
@@ -542,6 +559,10 @@ void settings_report_json(const struct settings_report *report, struct buf *out)
  */
 int settings_load(const char *file, const struct settings_override *overrides,
 		  struct settings **out_settings, struct settings_report *report);
+
+/* Only judges or records the file's content, as a load would. False: see report->untrusted. */
+bool settings_check_trust(const char *file, const struct settings_trust *trust,
+			  struct settings_report *report);
 
 /* The same from memory; `name` stands for the file in errors. Touches no file. */
 int settings_parse(struct str text, const char *name, const struct settings_override *overrides,
@@ -582,6 +603,7 @@ struct settings_row {
 	const char *range;	   /* "1s to forever"; "" when the type says it all */
 	const char *help;	   /* what it is for */
 	bool needs_restart;	   /* a reload cannot change it */
+	bool is_harmless;	   /* a file that was only found may have it */
 };
 
 /* The row at `index`, in the order of the manual; false past the last one. */

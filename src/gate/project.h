@@ -20,6 +20,8 @@ struct project_extension {
 
 struct project_source {
 	const char *file;		     /* NULL: none */
+	const char *link;		     /* see attach_hello; or NULL */
+	bool is_found;			     /* likewise */
 	const char *upstream;		     /* --upstream; or NULL */
 	struct str environment;		     /* `at` NULL: the gateway's */
 	struct str server;		     /* an MCP server that needs an entry; or empty */

@@ -69,10 +69,11 @@ struct str admin_gateway_options(const struct command_call *call, struct arena *
 
 /* -- finding the gate -------------------------------------------------------------- */
 
-/* Is the data directory of LOCAL_FILE yet to be created? With a variable in it, nobody can tell. */
+/* Is the data directory of found_file() yet to be created? With a variable in it, nobody can tell.
+ */
 static bool is_project_unused(char path[PATH_MAX])
 {
-	return file_version_2_data(LOCAL_FILE, path, PATH_MAX) && !strstr(path, "${") &&
+	return found_file() && found_file_data(found_file(), path) && !strstr(path, "${") &&
 	       access(path, F_OK) != 0 && errno == ENOENT;
 }
 
@@ -88,10 +89,10 @@ static int no_gate_here(const char *data, bool is_named)
 				"rejects writes until it is put back or the gateway is restarted",
 				data);
 	else if (is_project_unused(project) && strcmp(project, data) == 0)
-		command_message("no gateway is running on %s, the data directory of ./" LOCAL_FILE
+		command_message("no gateway is running on %s, the data directory of %s"
 				"; start your MCP host, or give that file to counterfoil run or "
 				"counterfoil serve with --config",
-				project);
+				project, found_file());
 	else
 		command_message(
 			"no gateway is running on %s%s%s; start it with counterfoil serve, "
@@ -305,7 +306,7 @@ int admin_client_open(struct admin_client *client, const struct command_call *ca
 	if (!is_named)
 		data = STR(LOCAL_DIRECTORY);
 	if (r == EXIT_DONE && !client->url.at)
-		r = local_gateway_resume(data.at);
+		r = local_gateway_resume(data.at, config);
 	if (r == EXIT_DONE && !client->url.at)
 		r = read_place(client, data.at, is_named);
 	if (r == EXIT_DONE)

@@ -10,7 +10,7 @@ static const struct command_option options[] = {
 	{"--config", "FILE", "use the data directory of this configuration"},
 };
 
-static int print_link(const char *data)
+static int print_link(const char *data, const char *config)
 {
 	struct attach_client attach = {.data = data, .hello.purpose = ATTACH_CONSOLE_LINK};
 	const char *user = local_named_directory() ? NULL : local_user_directory();
@@ -26,11 +26,10 @@ static int print_link(const char *data)
 	}
 	if (!attach.data)
 		attach.data = LOCAL_DIRECTORY;
-	attach.may_start = attach.data == user;
 	/* Never open the directory of a stopped `serve`: its settings are unknown. */
-	attach.may_start |= attach_background_config(attach.data, &attach.hello);
+	attach.may_start = attach.data == user;
 	if (status == EXIT_DONE)
-		status = local_gateway_ask(&attach);
+		status = local_gateway_ask(&attach, config);
 	if (status == EXIT_DONE)
 		puts(attach.reply.text);
 	return status;
@@ -45,10 +44,10 @@ static int run(const struct command_call *call)
 	if (!config && !data)
 		data = local_gateway_directory(&config);
 	if (!config)
-		return print_link(data);
+		return print_link(data, NULL);
 	status = data_place_find(config, data, &place);
 	if (status == EXIT_DONE)
-		status = print_link(place.data);
+		status = print_link(place.data, config);
 	data_place_fini(&place);
 	return status;
 }

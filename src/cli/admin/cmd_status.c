@@ -379,7 +379,7 @@ const struct command command_status = {
 	.text = "Without --data or --config, commands use the directory in COUNTERFOIL_DATA.\n"
 		"Without that, they take the first of these that is in use, and name it on\n"
 		"standard error, except in a terminal beside its file:\n\n"
-		"  1. ./counterfoil-data, or the `data` of ./counterfoil.yaml or ./gate.yaml\n"
+		"  1. ./counterfoil-data, or the `data` of counterfoil.yaml or ./gate.yaml\n"
 		"  2. the system service's, from /etc/counterfoil/gate.yaml\n"
 		"  3. ~/.local/state/counterfoil/gate, which mcp and run use\n\n"
 		"If both in 1 exist, commands warn, and take the file's if only its gateway runs.\n"

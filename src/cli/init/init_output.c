@@ -47,6 +47,7 @@ int init_output_save(const char *file, const struct buf *text)
 {
 	FILE *out = fopen(file, "wxe");
 	bool is_written = out && fwrite(text->at, 1, text->len, out) == text->len;
+	const struct settings_override named = {.is_background = true, .trust.origin = FILE_NAMED};
 	struct settings *settings = NULL;
 	struct settings_report report;
 	int r;
@@ -58,8 +59,7 @@ int init_output_save(const char *file, const struct buf *text)
 		return EXIT_NOT_SO;
 	}
 	settings_report_init(&report);
-	r = settings_parse(buf_str(text), file, &(struct settings_override){.is_background = true},
-			   &settings, &report);
+	r = settings_parse(buf_str(text), file, &named, &settings, &report);
 	settings_report_print(&report, stderr);
 	settings_report_fini(&report);
 	settings_free(settings);

@@ -228,12 +228,13 @@ static int read_call(const struct command_call *call, bool wraps, struct server_
 }
 
 /* Otherwise the server would escape the rules that the run's file declares for it. */
-static void inherit_run_config(const char *server, struct server_proxy *proxy)
+static void inherit_run_config(struct attach_hello *hello, struct server_proxy *proxy)
 {
 	const char *file = getenv(RUN_CONFIG_VARIABLE), *data = getenv("COUNTERFOIL_DATA");
 
-	if (!file || !data || proxy->config || proxy->data || !file_is_version_2(file, server))
+	if (!file || !data || proxy->config || proxy->data || !file_is_version_2(file, hello->name))
 		return;
+	hello->is_found = true;
 	proxy->config = file;
 	proxy->data = data;
 }
@@ -301,7 +302,7 @@ static int join_run(struct server_proxy *proxy, struct attach_client *attach)
 		status = server_proxy_join_run(proxy, &has_joined);
 	if (status == EXIT_DONE && has_joined)
 		status = run_task_inherit(attach);
-	inherit_run_config(attach->hello.name, proxy);
+	inherit_run_config(&attach->hello, proxy);
 	return status;
 }
 

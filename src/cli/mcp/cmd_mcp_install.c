@@ -319,11 +319,11 @@ static void print_coverage(const struct installer *installer, bool is_dry_run)
 		host_print("  %u wrapped without a rule: if a tool must not repeat, mcp init "
 			   "prints its action",
 			   installer->without_rule);
-	if (no_file)
-		printf("  %u without a file: %s\n", no_file,
-		       host_is_file(LOCAL_FILE) ? "add --config " LOCAL_FILE
-						  ", or run counterfoil mcp init"
-						: "run counterfoil mcp init");
+	if (no_file && found_file())
+		printf("  %u without a file: add --config %s, or run counterfoil mcp init\n",
+		       no_file, found_file());
+	else if (no_file)
+		printf("  %u without a file: run counterfoil mcp init\n", no_file);
 	if (remote && installer->rewrite.config)
 		advise_on_remote(installer, remote);
 	if (remote && installer->rewrite.hosts && installer->rewrite.hosts[0])

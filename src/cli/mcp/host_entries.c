@@ -10,12 +10,11 @@
 
 #include <stdarg.h>
 #include <stdlib.h>
-#include <strings.h>
 #include <unistd.h>
 
 #define BY_HAND "wrap its servers by hand, as docs/guide/mcp.md shows"
 
-enum { TREE_MEMORY = 1024 * 1024 * 1024, ANSWER_MAX = 16 };
+enum { TREE_MEMORY = 1024 * 1024 * 1024 };
 
 bool host_is_file(const char *path)
 {
@@ -151,12 +150,9 @@ void host_print_listing(const char *host, const char *path, struct str listing)
 
 bool host_confirm(const char *verb, unsigned count, const char *noun)
 {
-	char answer[ANSWER_MAX] = "";
+	char question[COMMAND_MESSAGE_MAX];
 
-	fflush(stdout);
-	fprintf(stderr, "%s %u %s%s? [y/N] ", verb, count, noun, count == 1 ? "" : "s");
-	if (!fgets(answer, sizeof(answer), stdin) || !isatty(STDIN_FILENO))
-		fputc('\n', stderr);
-	answer[strcspn(answer, "\r\n")] = '\0';
-	return strcasecmp(answer, "y") == 0 || strcasecmp(answer, "yes") == 0;
+	snprintf(question, sizeof(question), "%s %u %s%s?", verb, count, noun,
+		 count == 1 ? "" : "s");
+	return command_confirm(question);
 }

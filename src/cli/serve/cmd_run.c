@@ -36,7 +36,7 @@ static const struct command_option options[] = {
 	RUN_RULE_OPTIONS,
 	{"--config", "FILE",
 	 "the file that declares the writes\n"
-	 "(default: ./counterfoil.yaml, if there is one)"},
+	 "(default: the nearest counterfoil.yaml, if trusted)"},
 	{"--data", "DIR",
 	 "data directory (default: that of the file,\n"
 	 "else ~/.local/state/counterfoil/gate)"},

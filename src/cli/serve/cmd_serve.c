@@ -30,6 +30,7 @@ enum {
 	OPTION_STORE,
 	OPTION_NO_LINK,
 	OPTION_BACKGROUND,
+	OPTION_FOUND,
 };
 
 static const struct command_option options[] = {
@@ -47,6 +48,7 @@ static const struct command_option options[] = {
 	{"--store", "URL", "sqlite (default) or postgresql://USER@HOST/DATABASE"},
 	{"--no-sign-in-link", NULL, "print no sign-in link, even to a terminal"},
 	{"--background", NULL, "used by mcp and run: no data listener, exit when idle"},
+	{"--found", NULL, "used with it: load the file only if it is trusted"},
 };
 
 static int load(const char *file, const struct settings_override *overrides,
@@ -161,6 +163,7 @@ static int run(const struct command_call *call)
 		.store = call->options[OPTION_STORE],
 		.hides_link = call->options[OPTION_NO_LINK] != NULL,
 		.is_background = call->options[OPTION_BACKGROUND] != NULL,
+		.trust.origin = call->options[OPTION_FOUND] ? FILE_FOUND : FILE_NAMED,
 	};
 	const char *problem = take_sockets(&overrides);
 
@@ -178,6 +181,8 @@ static int run(const struct command_call *call)
 		command_message("socket activation: %s", problem);
 		return EXIT_USAGE;
 	}
+	if (overrides.is_background)
+		overrides.trust.data = overrides.data;
 	if (overrides.is_background && !overrides.admin)
 		overrides.admin = "127.0.0.1:0";
 	return serve_gateway(call->options[OPTION_CONFIG], &overrides, NULL, NULL);

@@ -40,13 +40,14 @@ static int pass_environment(struct attach_hello *hello, const struct buf *used)
 	return EXIT_DONE;
 }
 
-static int load(struct attach_hello *hello, struct settings **out_settings)
+static int load(struct attach_hello *hello, const char *data, struct settings **out_settings)
 {
 	struct buf used;
-	const struct settings_override overrides = {.used_variables = &used,
-						    .is_background = true,
-						    .upstream = hello->upstream[0] ? hello->upstream
-										   : NULL};
+	const struct settings_override overrides = {
+		.used_variables = &used,
+		.is_background = true,
+		.trust = {hello->is_found ? FILE_FOUND : FILE_NAMED, data},
+		.upstream = hello->upstream[0] ? hello->upstream : NULL};
 	struct settings_report report;
 	int r;
 
@@ -62,20 +63,48 @@ static int load(struct attach_hello *hello, struct settings **out_settings)
 	return r;
 }
 
-/* Hosts start servers in arbitrary directories, so relative paths start at the file's directory. */
-int mcp_config_load(const char *file, struct attach_hello *hello, struct settings **out_settings)
+/* The absolute path with its links, also those of $PWD. Empty if it has none. */
+static void keep_link(const char *file, struct attach_hello *hello)
 {
-	char path[PATH_MAX];
+	char *here = file[0] == '/' ? NULL : get_current_dir_name(), *link = hello->link;
+	char joined[2 * PATH_MAX];
+	struct str rest = str_of(joined, 0), part;
+	size_t len = 0;
+
+	snprintf(joined, sizeof(joined), "%s/%s", here ? here : "", file);
+	free(here);
+	rest.len = strnlen(joined, PATH_MAX - 2);
+	while (str_split(&rest, '/', &part)) {
+		if (str_equal(part, STR("..")))
+			len = len ? (size_t)((char *)memrchr(link, '/', len) - link) : 0;
+		else if (part.len && !str_equal(part, STR(".")))
+			len += (size_t)snprintf(link + len, PATH_MAX - len, "/%.*s", STR_ARG(part));
+	}
+	link[len] = '\0';
+	if (strcmp(link, hello->config) == 0 || !local_is_same_path(link, hello->config))
+		link[0] = '\0';
+}
+
+/*
+ * Hosts start servers in arbitrary directories, so relative paths start at the file's directory.
+ * The records of the directory `data`, which may be NULL, also count for a found file.
+ */
+static int load_beside(const char *file, const char *data, struct attach_hello *hello,
+		       struct settings **out_settings)
+{
+	char path[PATH_MAX], data_path[PATH_MAX];
 	int here, status = -1;
 
 	if (!file)
-		return load(hello, out_settings);
+		return load(hello, NULL, out_settings);
+	data = data && hello->is_found ? realpath(data, data_path) : NULL;
 	here = open(".", O_PATH | O_CLOEXEC);
 	if (here >= 0 && realpath(file, hello->config)) {
 		const char *directory = dirname(memcpy(path, hello->config, sizeof(path)));
 
+		keep_link(file, hello);
 		if (chdir(directory) == 0)
-			status = load(hello, out_settings);
+			status = load(hello, data, out_settings);
 	}
 	if (status < 0 || fchdir(here) != 0) {
 		command_message("cannot read %s: %s", file, strerror(errno));
@@ -84,6 +113,11 @@ int mcp_config_load(const char *file, struct attach_hello *hello, struct setting
 	if (here >= 0)
 		close(here);
 	return status;
+}
+
+int mcp_config_load(const char *file, struct attach_hello *hello, struct settings **out_settings)
+{
+	return load_beside(file, NULL, hello, out_settings);
 }
 
 static void print_approval_action(const struct settings *settings, const struct attach_hello *hello,
@@ -175,7 +209,7 @@ static int read_file(const char *file, struct attach_hello *hello, struct attach
 		     char out_data[MCP_CONFIG_DATA_SIZE])
 {
 	struct settings *settings = NULL;
-	int status = mcp_config_load(file, hello, &settings);
+	int status = load_beside(file, attach ? attach->data : NULL, hello, &settings);
 
 	if (status == EXIT_DONE)
 		find_data(settings, hello->config, out_data);
@@ -254,10 +288,10 @@ int mcp_config_prepare(const struct command *command, const char *file,
 	attach->warn = warn;
 	snprintf(hello->version, sizeof(hello->version), "%s", command_version);
 	snprintf(hello->key, sizeof(hello->key), "%s", key ? key : "");
-	if ((file || hello->upstream[0]) && read_file(file, hello, attach, configured) != EXIT_DONE)
-		return EXIT_USAGE;
 	if (getenv(ATTACH_DRILL_VARIABLE))
 		attach->data = getenv(ATTACH_DRILL_VARIABLE);
+	if ((file || hello->upstream[0]) && read_file(file, hello, attach, configured) != EXIT_DONE)
+		return EXIT_USAGE;
 	if (!attach->data)
 		attach->data = file ? configured : local_user_directory();
 	if (!attach->data)
@@ -275,6 +309,8 @@ void mcp_config_share(const struct attach_client *from, struct attach_client *to
 	memcpy(hello->version, prepared->version, sizeof(hello->version));
 	memcpy(hello->key, prepared->key, sizeof(hello->key));
 	memcpy(hello->config, prepared->config, sizeof(hello->config));
+	memcpy(hello->link, prepared->link, sizeof(hello->link));
+	hello->is_found = prepared->is_found;
 	memcpy(hello->previous_file, prepared->previous_file, sizeof(hello->previous_file));
 	hello->environment_len = 0;
 	add_variables(hello, str_of(prepared->environment, prepared->environment_len));

@@ -1,7 +1,7 @@
 /*
- * Without --config, a run takes the file of `serve` on its data directory, or else LOCAL_FILE.
+ * Without --config, a run takes the file of `serve` on its data directory, or else found_file().
  *
- * A file brings its own data directory. So LOCAL_FILE never takes a run away from the records that
+ * A file brings its own data directory. So that file never takes a run away from the records that
  * protected it before: those of `serve`, of an enclosing run or of a remembered version 1 file.
  */
 #include "cli/serve/run_file.h"
@@ -11,24 +11,20 @@
 #include "config/version.h"
 
 #include <stdlib.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
-/* A file can start programs and redirect credentials, and anyone can leave one in /tmp. */
-static int take_local_file(const struct stat *file, struct attach_client *attach,
-			   struct chosen_file *out)
+static int take_found_file(const char *file, struct attach_client *attach, struct chosen_file *out)
 {
 	const char *enclosing = getenv(RUN_CONFIG_VARIABLE);
 
-	if (file->st_uid != geteuid() && file->st_uid != 0) {
-		command_message("./" LOCAL_FILE
-				" is another user's; to use it, add --config " LOCAL_FILE);
-		return EXIT_USAGE;
-	}
-	if (!attach->data && enclosing && local_is_same_path(enclosing, LOCAL_FILE))
+	if (getenv(ATTACH_DRILL_VARIABLE))
+		attach->data = getenv(ATTACH_DRILL_VARIABLE);
+	if (!attach->data && enclosing && local_is_same_path(enclosing, file))
 		attach->data = local_named_directory();
-	command_message("using ./" LOCAL_FILE);
-	out->path = LOCAL_FILE;
+	if (found_file_confirm(file, attach->data, false) != EXIT_DONE)
+		return EXIT_USAGE;
+	command_message("using %s", file);
+	attach->hello.is_found = true;
+	out->path = file;
 	return EXIT_DONE;
 }
 
@@ -54,20 +50,20 @@ int run_file_choose(const struct command_call *call, struct attach_client *attac
 	const char *data = attach->data ? attach->data : local_user_directory();
 	bool is_under_init = getenv(ATTACH_DRILL_VARIABLE) && !getenv(RUN_CONFIG_VARIABLE);
 	char old_file[PATH_MAX];
-	struct stat file;
+	const char *file = found_file();
 
 	*out = (struct chosen_file){.path = command_value(call, "--config")};
 	if (out->path || is_under_init)
 		return EXIT_DONE;
 	if (attach_choose_serve(attach, data)) {
-		if (lstat(LOCAL_FILE, &file) == 0)
+		if (file)
 			command_message("using the file of the gateway that serves %s", data);
 		return EXIT_DONE;
 	}
 	if (data && !getenv(ATTACH_DRILL_VARIABLE) && attach_remembers_old_file(data, old_file))
 		return EXIT_DONE; /* mcp_config_prepare() refuses the run */
-	if (lstat(LOCAL_FILE, &file) == 0)
-		return take_local_file(&file, attach, out);
+	if (file)
+		return take_found_file(file, attach, out);
 	out->has_no_rules = true;
 	return check_options(call);
 }

@@ -213,11 +213,12 @@ static bool print_items(const struct report_lines *shown, const struct report_it
 /* Would a command that is pasted into this terminal find the directory by itself? */
 static bool is_beside_file(const char *data)
 {
+	const char *file = found_file();
 	char own[PATH_MAX];
 
-	return data && line_columns(stderr) && !local_named_directory() &&
-	       access(LOCAL_DIRECTORY, F_OK) != 0 &&
-	       file_version_2_data(LOCAL_FILE, own, sizeof(own)) && mcp_is_same_file(own, data);
+	return data && file && line_columns(stderr) && !local_named_directory() &&
+	       access(LOCAL_DIRECTORY, F_OK) != 0 && found_file_data(file, own) &&
+	       mcp_is_same_file(own, data);
 }
 
 static void print_report(const struct link *link, const char *data)

@@ -11,6 +11,7 @@
 #include "config/settings/empty_sections.h"
 #include "config/settings/named_files.h"
 #include "config/settings/table.h"
+#include "config/trust.h"
 #include "config/version.h"
 #include "config/yaml/variables.h"
 
@@ -112,7 +113,10 @@ static int read_own_file(const struct merge *merge, const struct node *name, str
 		named_files_add(merge->surroundings, file);
 		r = file_read(file.at, &text, merge->report);
 	}
-	if (r == 0 && text.len <= SETTINGS_FILE_MAX) {
+	if (r == 0 && merge->surroundings &&
+	    !trust_admit_profile(merge->surroundings->trust, name->place, buf_str(&text))) {
+		r = SETTINGS_WRONG;
+	} else if (r == 0 && text.len <= SETTINGS_FILE_MAX) {
 		r = yaml_read(buf_str(&text), file.at, merge->mem, merge->report, out_root);
 	} else if (r >= 0) {
 		report_add(merge->report, name->place,

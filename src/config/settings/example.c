@@ -620,6 +620,7 @@ static void write_manual_row(FILE *out, const struct settings_row *row)
 		fputs("; default ", out);
 		write_roff(out, row->default_value);
 	}
+	fputs(row->is_harmless ? "; harmless" : "", out);
 	fputs(row->needs_restart ? ". Changing it requires a restart.\n" : ".\n", out);
 }
 

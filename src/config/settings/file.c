@@ -19,6 +19,7 @@
 #include "config/settings/named_files.h"
 #include "config/settings/table.h"
 #include "config/settings/version.h"
+#include "config/trust.h"
 #include "config/version.h"
 #include "config/yaml/variables.h"
 #include "core/nearest.h"
@@ -47,6 +48,7 @@ struct source {
 	const char *name; /* NULL: there is no file */
 	const struct settings_override *overrides;
 	bool may_look;
+	bool only_checks_trust;
 	bool may_read_profiles; /* even without may_look */
 };
 
@@ -59,10 +61,10 @@ static struct str built_in_file(const struct settings_override *overrides)
 						     : STR(SETTINGS_BUILT_IN_SERVE);
 }
 
-int settings_load(const char *file, const struct settings_override *overrides,
-		  struct settings **out_settings, struct settings_report *report)
+static int load_file(struct source source, struct settings **out_settings,
+		     struct settings_report *report)
 {
-	struct source source = {.name = file, .overrides = overrides, .may_look = true};
+	const char *file = source.name;
 	struct arena tree;
 	struct buf text;
 	int r = 0;
@@ -71,12 +73,34 @@ int settings_load(const char *file, const struct settings_override *overrides,
 	arena_init(&tree, TREE_MEMORY_MAX);
 	if (file)
 		r = file_read(file, &text, report);
-	source.text = file ? buf_str(&text) : built_in_file(overrides);
+	source.text = file ? buf_str(&text) : built_in_file(source.overrides);
 	if (r == 0)
 		r = load_tree(&source, &tree, report, out_settings);
 	arena_fini(&tree);
 	buf_fini(&text);
 	return r;
+}
+
+int settings_load(const char *file, const struct settings_override *overrides,
+		  struct settings **out_settings, struct settings_report *report)
+{
+	return load_file((struct source){.name = file, .overrides = overrides, .may_look = true},
+			 out_settings, report);
+}
+
+bool settings_check_trust(const char *file, const struct settings_trust *trust,
+			  struct settings_report *report)
+{
+	const struct settings_override overrides = {.is_background = true, .trust = *trust};
+	struct settings *unused = NULL;
+
+	report->untrusted.what = NULL;
+	load_file((struct source){.name = file,
+				  .overrides = &overrides,
+				  .may_look = true,
+				  .only_checks_trust = true},
+		  &unused, report);
+	return !report->untrusted.what;
 }
 
 int settings_parse(struct str text, const char *name, const struct settings_override *overrides,
@@ -255,6 +279,8 @@ static int make_tree(const struct source *source, struct surroundings *surroundi
 	if (root->kind == NODE_MAP && !version_is_supported(root, report))
 		return SETTINGS_WRONG;
 	empty_sections_resolve(root);
+	if (source->name && !trust_admit(surroundings->trust, source->name, source->text, root))
+		return SETTINGS_WRONG;
 	hasher_init(&hasher);
 	hash_shared(&hasher, root, true);
 	*out_content = (uint64_t)hasher_end_number(&hasher);
@@ -308,16 +334,19 @@ static int fill(struct reading *reading, const struct settings_override *given)
 }
 
 /* A background gateway reads the files of many directories. */
-static void surround(const struct source *source, struct surroundings *out)
+static void surround(const struct source *source, struct surroundings *out,
+		     struct trust_check *trust)
 {
 	const struct settings_override *given = source->overrides;
 
-	*out = (struct surroundings){0};
+	*out = (struct surroundings){.trust = trust};
 	buf_init(&out->used, SETTINGS_FILE_MAX);
 	buf_init(&out->files, SETTINGS_FILE_MAX);
 	buf_init(&out->names, SETTINGS_FILE_MAX);
-	if (given)
-		out->given = given->environment;
+	if (given) {
+		out->given = trust->environment = given->environment;
+		trust->given = given->trust;
+	}
 	if (given && given->is_background && source->name && source->name[0] == '/')
 		out->directory = str_of(source->name,
 					(size_t)(strrchr(source->name, '/') + 1 - source->name));
@@ -393,6 +422,7 @@ static int load_tree(const struct source *source, struct arena *tree,
 				  .index.mem = tree,
 				  .report = report,
 				  .may_look = source->may_look};
+	struct trust_check trust = {.report = report};
 	size_t before = report->count;
 	int r;
 
@@ -401,9 +431,11 @@ static int load_tree(const struct source *source, struct arena *tree,
 	arena_init(&settings->mem, SETTINGS_MEMORY_MAX);
 	settings->is_built_in = !source->name;
 	reading.warnings_tail = &settings->warnings;
-	surround(source, &surroundings);
+	surround(source, &surroundings, &trust);
 	r = make_tree(source, &surroundings, tree, report, &reading.root,
 		      &settings->project.content);
+	if (r == 0 && source->only_checks_trust)
+		r = SETTINGS_WRONG;
 	if (r == 0)
 		r = fill(&reading, source->overrides);
 	if (r == 0 && reading_errors(&reading) == before)

@@ -25,6 +25,7 @@ bool settings_row_at(size_t index, struct settings_row *out_row)
 		.range = setting->range ? setting->range : "",
 		.help = setting->help,
 		.needs_restart = setting->needs_restart,
+		.is_harmless = setting->is_harmless,
 	};
 	return true;
 }

@@ -12,6 +12,7 @@
 
 static const struct setting listener_rows[] = {
 	{.name = "version",
+	 .is_harmless = true,
 	 .kind = KIND_COUNT,
 	 .at = IN(version),
 	 .default_value = "2",
@@ -32,6 +33,7 @@ static const struct setting listener_rows[] = {
 	 .help = "Address of the admin listener, which serves the admin API, console, metrics "
 		 "and health checks. A non-loopback address requires admin_tls or insecure."},
 	{.name = "data",
+	 .is_harmless = true,
 	 .kind = KIND_PATH,
 	 .at = IN(data),
 	 .default_value = "./counterfoil-data",
@@ -275,11 +277,13 @@ static const struct setting general_rows[] = {
 		 "can retry. `allow` serves the request."},
 
 	{.name = "tokens.header",
+	 .is_harmless = true,
 	 .kind = KIND_HEADER,
 	 .at = IN(tokens.header),
 	 .default_value = "Idempotency-Key",
 	 .help = "Request header that carries the idempotency key."},
 	{.name = "tokens.ignore_headers",
+	 .is_harmless = true,
 	 .kind = KIND_HEADER_NAMES,
 	 .at = IN(tokens.ignore_headers),
 	 .example = "[X-Worker, X-Debug-*]",
@@ -310,6 +314,7 @@ static const struct setting general_rows[] = {
 		 "a late retry cannot execute again. With 0s it is reusable as soon as its "
 		 "operation is purged."},
 	{.name = "tokens.max_wait",
+	 .is_harmless = true,
 	 .kind = KIND_DURATION,
 	 .at = IN(tokens.max_wait_ms),
 	 .default_value = "60s",
@@ -324,6 +329,7 @@ static const struct setting general_rows[] = {
 		 "response."},
 
 	{.name = "undeclared",
+	 .is_harmless = true,
 	 .kind = KIND_CHOICE,
 	 .at = IN(undeclared),
 	 .example = "keyed",
@@ -343,6 +349,7 @@ static const struct setting general_rows[] = {
 		 "file's. With `ignore`, it does not. With `check`, it looks at where each write "
 		 "went, and rejects a request if that is unclear."},
 	{.name = "reads",
+	 .is_harmless = true,
 	 .kind = KIND_ROUTES,
 	 .at = IN(reads),
 	 .default_value = "[]",
@@ -350,6 +357,7 @@ static const struct setting general_rows[] = {
 	 .help = "Routes that only read despite their method, such as POST /v1/search. They are "
 		 "always forwarded."},
 	{.name = "graphql",
+	 .is_harmless = true,
 	 .kind = KIND_ROUTE_PATHS,
 	 .at = IN(graphql),
 	 .default_value = "[]",

@@ -78,6 +78,7 @@ struct setting {
 	const char *example;	   /* shown where there is no default */
 	const char *help;	   /* sentences */
 	bool needs_restart;
+	bool is_harmless; /* see trust/harmless.c */
 	bool is_required;
 	bool is_for_routes; /* not required of an action with `tool` */
 };

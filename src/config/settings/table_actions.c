@@ -6,13 +6,13 @@
  */
 #include "config/settings/table.h"
 
-#define IN_ACTION(member)    offsetof(struct action_draft, member)
-#define IN_FIELD(member)     offsetof(struct field_draft, member)
-#define IN_CONDITION(member) offsetof(struct condition_draft, member)
-#define IN_WHEN(member)	     offsetof(struct when_draft, member)
+#define IN_ACTION(member) offsetof(struct action_draft, member)
+#define IN_FIELD(member)  offsetof(struct field_draft, member)
+#define IN_WHEN(member)	  offsetof(struct when_draft, member)
 
 const struct setting setting_action_rows[] = {
 	{.name = ACTION_PREFIX "route",
+	 .is_harmless = true,
 	 .kind = KIND_ROUTE,
 	 .at = IN_ACTION(action),
 	 .example = "POST /v1/payments",
@@ -22,24 +22,28 @@ const struct setting setting_action_rows[] = {
 		 "part of one as in {id}.json. There are no wildcards. If two routes match, a "
 		 "literal segment wins over a parameter."},
 	{.name = ACTION_PREFIX "summary",
+	 .is_harmless = true,
 	 .kind = KIND_TEXT,
 	 .at = IN_ACTION(action.summary),
 	 .example = "\"Pay {amount} for {invoice_id}\"",
 	 .help = "One-line description shown to operators. {name} inserts a field or a route "
 		 "parameter, and {/a/b} a value inside a field."},
 	{.name = ACTION_PREFIX "upstream",
+	 .is_harmless = true,
 	 .kind = KIND_TEXT,
 	 .at = IN_ACTION(upstream),
 	 .example = "default",
 	 .help = "Name of the upstream that receives the action's requests. Defaults to "
 		 "`default`."},
 	{.name = ACTION_PREFIX "fields",
+	 .is_harmless = true,
 	 .kind = KIND_FIELDS,
 	 .at = IN_ACTION(fields),
 	 .example = "{title: {type: string}}",
 	 .help = "Fields of the JSON or form body, by name. Without it, the body is not "
 		 "validated."},
 	{.name = ACTION_PREFIX "unknown_fields",
+	 .is_harmless = true,
 	 .kind = KIND_CHOICE,
 	 .at = IN_ACTION(unknown_fields),
 	 .range = "refuse | keep",
@@ -83,6 +87,7 @@ const struct setting setting_action_rows[] = {
 	 .help = "Headers that a retry must not change, even if they look like transport headers, "
 		 "such as X-Delivery-Date."},
 	{.name = ACTION_PREFIX "natural",
+	 .is_harmless = true,
 	 .kind = KIND_BOOL,
 	 .at = IN_ACTION(action.is_natural),
 	 .example = "false",
@@ -119,12 +124,14 @@ const struct setting setting_action_rows[] = {
 	 .example = "[402]",
 	 .help = "Overrides statuses.failed for this action."},
 	{.name = ACTION_PREFIX "timeout",
+	 .is_harmless = true,
 	 .kind = KIND_DURATION,
 	 .at = IN_ACTION(action.timeout_ms),
 	 .range = "10ms to 1h",
 	 .example = "30s",
 	 .help = "Overrides the upstream's timeout for this action."},
 	{.name = ACTION_PREFIX "max_body",
+	 .is_harmless = true,
 	 .kind = KIND_SIZE,
 	 .at = IN_ACTION(action.max_body),
 	 .range = "1 to 1GiB",
@@ -144,6 +151,7 @@ const struct setting setting_action_rows[] = {
 	 .help = "Overrides tokens.retention for this action."},
 
 	{.name = FIELD_PREFIX "type",
+	 .is_harmless = true,
 	 .kind = KIND_CHOICE,
 	 .at = IN_FIELD(type),
 	 .range = "string | integer | decimal | boolean | money | reference | timestamp | object "
@@ -159,6 +167,7 @@ const struct setting setting_action_rows[] = {
 	 .example = "\"What is to be paid\"",
 	 .help = "Description of the field for users and agents."},
 	{.name = FIELD_PREFIX "required",
+	 .is_harmless = true,
 	 .kind = KIND_BOOL,
 	 .at = IN_FIELD(field.is_required),
 	 .example = "true",
@@ -209,12 +218,14 @@ const struct setting setting_action_rows[] = {
 	 .example = "1000000",
 	 .help = "Maximum value of an integer, decimal or money field, in the field's unit."},
 	{.name = FIELD_PREFIX "currency",
+	 .is_harmless = true,
 	 .kind = KIND_TEXT,
 	 .at = IN_FIELD(currency),
 	 .example = "currency",
 	 .help = "For money, the name of the sibling field that contains the ISO 4217 code, or a "
 		 "fixed upper-case code."},
 	{.name = FIELD_PREFIX "unit",
+	 .is_harmless = true,
 	 .kind = KIND_CHOICE,
 	 .at = IN_FIELD(unit),
 	 .range = "minor | major",
@@ -227,6 +238,7 @@ const struct setting setting_action_rows[] = {
 	 .example = "true",
 	 .help = "Exclude a field that the upstream or client generates from the fingerprint."},
 	{.name = FIELD_PREFIX "secret",
+	 .is_harmless = true,
 	 .kind = KIND_BOOL,
 	 .at = IN_FIELD(field.is_secret),
 	 .example = "true",
@@ -269,6 +281,7 @@ const struct setting setting_action_rows[] = {
 	 .help = "Maximum number of array items."},
 
 	{.name = ACTION_PREFIX "unique.by",
+	 .is_harmless = true,
 	 .kind = KIND_PARTS,
 	 .at = IN_ACTION(rules.unique_by),
 	 .example = "[project, source_event_id]",
@@ -277,6 +290,7 @@ const struct setting setting_action_rows[] = {
 		 "once, whatever the idempotency key. It takes names, JSON pointers and "
 		 "header:NAME. A request that lacks one is rejected."},
 	{.name = ACTION_PREFIX "unique.for",
+	 .is_harmless = true,
 	 .kind = KIND_DURATION,
 	 .at = IN_ACTION(action.unique.for_ms),
 	 .default_value = "30d",
@@ -293,6 +307,7 @@ const struct setting setting_action_rows[] = {
 		 "default, all accounts share them, and another account's duplicate is rejected "
 		 "without revealing the original. With unique.per, it is always `account`."},
 	{.name = ACTION_PREFIX "unique.ignore_case",
+	 .is_harmless = true,
 	 .kind = KIND_SELECTION,
 	 .at = IN_ACTION(rules.unique_ignore_case),
 	 .default_value = "false",
@@ -384,40 +399,18 @@ const struct setting setting_action_rows[] = {
 		 "request. `allow` sends it without counting the amount."},
 
 	{.name = ACTION_PREFIX "response.reference",
+	 .is_harmless = true,
 	 .kind = KIND_ANSWER,
 	 .at = IN_ACTION(action.response.reference),
 	 .example = "/id",
 	 .help = "JSON pointer to the upstream's resource ID in the response. The ID is stored "
 		 "with the operation."},
 	{.name = ACTION_PREFIX "response.resource",
+	 .is_harmless = true,
 	 .kind = KIND_ANSWER,
 	 .at = IN_ACTION(action.response.resource),
 	 .example = "/url",
 	 .help = "JSON pointer to the created resource's URL or path in the response."},
-	{.name = ACTION_PREFIX "failed_when",
-	 .kind = KIND_CONDITIONS,
-	 .at = IN_ACTION(action.response.failed_when),
-	 .example = "[{at: /status, is: failed}, {at: /error}]",
-	 .help = "Conditions on the response body that mark the operation as failed, even with a "
-		 "success status. Any one is enough. List only definitive failures, because a "
-		 "failed operation can be submitted again."},
-	{.name = CONDITION_PREFIX "at",
-	 .kind = KIND_ANSWER,
-	 .at = IN_CONDITION(at),
-	 .example = "/status",
-	 .is_required = true,
-	 .help = "JSON pointer into the response. Without `is` or `in`, the condition matches a "
-		 "value that is present and not null, false, empty or zero."},
-	{.name = CONDITION_PREFIX "is",
-	 .kind = KIND_VALUE,
-	 .at = IN_CONDITION(is),
-	 .example = "failed",
-	 .help = "Match if the response has this value."},
-	{.name = CONDITION_PREFIX "in",
-	 .kind = KIND_VALUES,
-	 .at = IN_CONDITION(in),
-	 .example = "[declined, expired]",
-	 .help = "Match if the response has any of these values."},
 
 	{.name = ACTION_PREFIX "downstream_key",
 	 .kind = KIND_SENT,

@@ -9,6 +9,7 @@
 
 const struct setting setting_matching_rows[] = {
 	{.name = ACTION_PREFIX "mutation",
+	 .is_harmless = true,
 	 .kind = KIND_TEXT,
 	 .at = IN_ACTION(action.mutation),
 	 .example = "issueCreate",
@@ -16,6 +17,7 @@ const struct setting setting_matching_rows[] = {
 		 "and rules then refer to the mutation's arguments. A request that might run it "
 		 "in a batch, beside another mutation or as a persisted query is rejected."},
 	{.name = ACTION_PREFIX "operation",
+	 .is_harmless = true,
 	 .kind = KIND_TEXT,
 	 .at = IN_ACTION(action.operation),
 	 .example = "SendMessage",
@@ -46,6 +48,7 @@ const struct setting setting_matching_rows[] = {
 		 "`action`, other actions may use the same one, and it is stored as ACTION:KEY. "
 		 "Defaults to `account`."},
 	{.name = ACTION_PREFIX "unique.per",
+	 .is_harmless = true,
 	 .kind = KIND_CHOICE,
 	 .at = IN_ACTION(rules.unique_per),
 	 .range = "task | content",
@@ -55,6 +58,7 @@ const struct setting setting_matching_rows[] = {
 		 "`content` is for a write without an ID: an identical request is a retry until a "
 		 "client has been given the result."},
 	{.name = ACTION_PREFIX "unique.hold",
+	 .is_harmless = true,
 	 .kind = KIND_DURATION,
 	 .at = IN_ACTION(action.unique.hold_ms),
 	 .range = "0s to 365d",
@@ -71,6 +75,7 @@ const struct setting setting_matching_rows[] = {
 		 "whole path. List those that a retry generates anew, such as txn in PUT "
 		 "/send/{txn}."},
 	{.name = ACTION_PREFIX "may_differ",
+	 .is_harmless = true,
 	 .kind = KIND_STRINGS,
 	 .at = IN_ACTION(rules.may_differ),
 	 .example = "[memo, /lines/*/note]",
@@ -121,7 +126,16 @@ const struct setting setting_matching_rows[] = {
 	 .example = "EUR",
 	 .help = "Currency of `max`. Defaults to the field's fixed currency. An amount in a "
 		 "currency that no cap lists gets 422."},
+	{.name = ACTION_PREFIX "failed_when",
+	 .is_harmless = true,
+	 .kind = KIND_CONDITIONS,
+	 .at = IN_ACTION(action.response.failed_when),
+	 .example = "[{at: /status, is: failed}, {at: /error}]",
+	 .help = "Conditions on the response body that mark the operation as failed, even with a "
+		 "success status. Any one is enough. List only definitive failures, because a "
+		 "failed operation can be submitted again."},
 	{.name = ACTION_PREFIX "succeeded_when",
+	 .is_harmless = true,
 	 .kind = KIND_CONDITIONS,
 	 .at = IN_ACTION(action.response.succeeded_when),
 	 .example = "[{status: 201, at: /id}]",
@@ -172,7 +186,28 @@ const struct setting setting_matching_rows[] = {
 		 "does not find can be resent. With `same_marker`, it rejects a marker that it has "
 		 "seen, such as an ID. With `same_request`, it rejects an identical request, and "
 		 "the gateway resends only when the client retries."},
+	{.name = CONDITION_PREFIX "at",
+	 .is_harmless = true,
+	 .kind = KIND_ANSWER,
+	 .at = IN_CONDITION(at),
+	 .example = "/status",
+	 .is_required = true,
+	 .help = "JSON pointer into the response. Without `is` or `in`, the condition matches a "
+		 "value that is present and not null, false, empty or zero."},
+	{.name = CONDITION_PREFIX "is",
+	 .is_harmless = true,
+	 .kind = KIND_VALUE,
+	 .at = IN_CONDITION(is),
+	 .example = "failed",
+	 .help = "Match if the response has this value."},
+	{.name = CONDITION_PREFIX "in",
+	 .is_harmless = true,
+	 .kind = KIND_VALUES,
+	 .at = IN_CONDITION(in),
+	 .example = "[declined, expired]",
+	 .help = "Match if the response has any of these values."},
 	{.name = CONDITION_PREFIX "status",
+	 .is_harmless = true,
 	 .kind = KIND_STATUS,
 	 .at = IN_CONDITION(statuses),
 	 .range = "200 to 599",

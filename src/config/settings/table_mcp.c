@@ -8,6 +8,7 @@
 
 const struct setting setting_mcp_rows[] = {
 	{.name = ACTION_PREFIX "tool",
+	 .is_harmless = true,
 	 .kind = KIND_TEXT,
 	 .at = IN_ACTION(tool),
 	 .example = "mail/send",
@@ -141,6 +142,7 @@ const struct setting setting_mcp_rows[] = {
 	 .example = "[\"search_*\"]",
 	 .help = "Globs for tools that only read. Their calls are not recorded."},
 	{.name = SERVER_PREFIX "annotations",
+	 .is_harmless = true,
 	 .kind = KIND_CHOICE,
 	 .at = IN_SERVER(annotations),
 	 .default_value = "trust",

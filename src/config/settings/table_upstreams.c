@@ -7,6 +7,7 @@
 
 const struct setting setting_upstream_rows[] = {
 	{.name = UPSTREAM_PREFIX "url",
+	 .is_harmless = true,
 	 .kind = KIND_URL,
 	 .at = IN_UPSTREAM(url),
 	 .example = "http://127.0.0.1:9000",
@@ -20,6 +21,7 @@ const struct setting setting_upstream_rows[] = {
 	 .help = "Set it to the first `url` when the API moves to a new address. Its business "
 		 "keys, locks and budgets then stay valid. Nothing is sent to it."},
 	{.name = UPSTREAM_PREFIX "profile",
+	 .is_harmless = true,
 	 .kind = KIND_TEXT,
 	 .at = IN_UPSTREAM(profile),
 	 .example = "stripe",
@@ -27,6 +29,7 @@ const struct setting setting_upstream_rows[] = {
 		 "`counterfoil config profiles`, or the path of a file. Your own settings override "
 		 "the profile's, and null removes one."},
 	{.name = UPSTREAM_PREFIX "hosts",
+	 .is_harmless = true,
 	 .kind = KIND_STRINGS,
 	 .at = IN_UPSTREAM(hosts),
 	 .example = "[api.example.com]",
@@ -62,6 +65,7 @@ const struct setting setting_upstream_rows[] = {
 	 .help = "Path below url that is tested during a pause, with a GET without credentials. "
 		 "Any status below 500 passes. By default url itself is tested."},
 	{.name = UPSTREAM_PREFIX "timeout",
+	 .is_harmless = true,
 	 .kind = KIND_DURATION,
 	 .at = IN_UPSTREAM(timeout_ms),
 	 .default_value = "10m",
@@ -114,6 +118,7 @@ const struct setting setting_upstream_rows[] = {
 		 "optionally with user:password@. The http_proxy and https_proxy environment "
 		 "variables are ignored."},
 	{.name = UPSTREAM_PREFIX "preserve_host",
+	 .is_harmless = true,
 	 .kind = KIND_BOOL,
 	 .at = IN_UPSTREAM(preserve_host),
 	 .default_value = "false",
@@ -155,11 +160,13 @@ const struct setting setting_upstream_rows[] = {
 	 .help = "Overrides client_mode for this upstream. With a profile it is `transparent`, "
 		 "unless the top-level setting is given."},
 	{.name = UPSTREAM_PREFIX "reads",
+	 .is_harmless = true,
 	 .kind = KIND_ROUTES,
 	 .at = IN_UPSTREAM(reads),
 	 .example = "[POST /search]",
 	 .help = "Adds to the top-level reads, for this upstream only."},
 	{.name = UPSTREAM_PREFIX "graphql",
+	 .is_harmless = true,
 	 .kind = KIND_ROUTE_PATHS,
 	 .at = IN_UPSTREAM(graphql),
 	 .example = "[/graphql]",

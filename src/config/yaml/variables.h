@@ -9,6 +9,8 @@
 
 #include "config/yaml/yaml.h"
 
+struct trust_check;
+
 /* What a file is read with. Variables are entries NAME=value, each followed by a NUL. */
 struct surroundings {
 	struct str given;     /* `at` NULL: this process's environment */
@@ -16,7 +18,8 @@ struct surroundings {
 	struct str directory; /* of relative paths, with a final slash; empty: the working one */
 	struct buf files;     /* see settings/named_files.h: paths, each followed by a NUL */
 	uint64_t files_digest;
-	struct buf names; /* of the variables that were looked up, set or not, likewise */
+	struct buf names;	   /* of the variables that were looked up, set or not, likewise */
+	struct trust_check *trust; /* see config/trust.h */
 };
 
 struct expansion {

@@ -124,6 +124,7 @@ static struct settings *find_loaded(const struct project *project)
 		struct settings *loaded = other->hold->settings->original;
 
 		if (loaded && strcmp(other->source.file, own->file) == 0 &&
+		    other->source.is_found == own->is_found &&
 		    str_equal(str_from(other->source.upstream), str_from(own->upstream)) &&
 		    settings_see_same_variables(loaded, other->source.environment,
 						own->environment))
@@ -145,6 +146,8 @@ static int read_file(const struct project *project, struct settings **out_settin
 	if (overrides.is_background)
 		overrides.upstream = source->upstream;
 	overrides.environment = source->environment;
+	overrides.trust = (struct settings_trust){source->is_found ? FILE_FOUND : FILE_NAMED,
+						  gate_settings(project->gate)->data.at};
 	if (source->extension) {
 		overrides.run_upstreams = source->extension->upstreams;
 		overrides.run_upstream_count = source->extension->upstream_count;
@@ -253,7 +256,8 @@ static int check_keys(struct project *project, struct settings_hold *hold,
 	if (!file && hold->settings->action_count)
 		file = "--profile";
 	if (file && !atomic_load(&project->has_left))
-		r = changes_load(project->gate, hold->settings, file, why, PROJECT_WHY_SIZE);
+		r = changes_load(project->gate, hold->settings, file, project->source.link, why,
+				 PROJECT_WHY_SIZE);
 	if (r != 0)
 		settings_hold_drop(hold);
 	else
@@ -389,7 +393,7 @@ static bool take_source(struct project *project, const struct project_source *gi
 	source->only = given->only.len ? arena_str(&project->mem, given->only) : STR("");
 	return source->only.at && source->server.at && source->wrapped.at &&
 	       copy(&project->mem, &source->file) && copy(&project->mem, &source->upstream) &&
-	       copy(&project->mem, &source->previous_file);
+	       copy(&project->mem, &source->link) && copy(&project->mem, &source->previous_file);
 }
 
 int project_open(struct gate *gate, const struct project_source *source,

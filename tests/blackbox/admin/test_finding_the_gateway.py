@@ -74,6 +74,7 @@ def test_a_new_project_does_not_reach_the_per_user_gateway(gate, tmp_path, name,
     user.symlink_to(gate.data)
     (project := tmp_path / 'project').mkdir()
     (project / name).write_text(json.dumps({'version': 2, **({'data': data} if data else {})}))
+    command('status', '--config', name, cwd=project, env={'HOME': str(tmp_path), 'STATE': str(tmp_path)})  # trusts it
     keys = sorted(os.listdir(gate.data / 'keys')), command('key', 'list', '--data', gate.data).stdout
     for words in (['key', 'create', '--account', 'shop', '--agent', 'bot'], ['audit', 'rotate', '--why', 'test'],
                   ['vault', 'rotate'], ['backup', 'new.bak'], ['console'], ['op', 'list']):
@@ -89,6 +90,7 @@ def test_a_variable_in_the_files_directory_is_expanded(gate, tmp_path):
     # Shows that commands reach that gateway, or name the variable if it is not set.
     (tmp_path / 'live').symlink_to(gate.data)
     (tmp_path / 'counterfoil.yaml').write_text('version: 2\ndata: ${STATE}/live\n')
+    command('status', '--config', 'counterfoil.yaml', cwd=tmp_path, env={'HOME': str(tmp_path)})  # trusts it
     for name in 'status', 'console':
         found = command(name, cwd=tmp_path, env={'HOME': str(tmp_path), 'STATE': str(tmp_path)})
         assert found.returncode == 0 and f':{gate.admin_port}' in found.stdout, found

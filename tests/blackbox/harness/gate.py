@@ -21,10 +21,16 @@ from .waiting import WAIT_SECONDS, eventually
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 BUILT = [ROOT / 'build' / 'counterfoil', ROOT / 'build' / 'src' / 'cli' / 'counterfoil']
+OWN_HOME = os.environ.get('HOME')
 BINARY = pathlib.Path(os.environ.get('COUNTERFOIL_BINARY') or
                       next((f for f in BUILT if f.is_file()), BUILT[0])).absolute()
 ADDRESS = re.compile(r'(?:https?://)?(?:127\.0\.0\.1|localhost|\[::1\]):(\d+)')
 SANITIZERS = ('AddressSanitizer', 'LeakSanitizer', 'ThreadSanitizer', 'runtime error:')
+
+
+def without_own_home():
+    """`serve` records its file in the home directory, which must not be the developer's."""
+    return {**os.environ, 'HOME': os.devnull} if os.environ.get('HOME') == OWN_HOME else dict(os.environ)
 
 
 def program(env=None):
@@ -79,7 +85,7 @@ class Gate:
         """Start the process without waiting for its first line."""
         self.process = subprocess.Popen(
             self.command(), stdout=subprocess.PIPE, stderr=subprocess.PIPE, cwd=self.directory,
-            stdin=subprocess.DEVNULL, preexec_fn=self.preexec, env={**os.environ, **self.env})
+            stdin=subprocess.DEVNULL, preexec_fn=self.preexec, env={**without_own_home(), **self.env})
         self.drains = [drain(self.process.stdout, self.stdout), drain(self.process.stderr, self.log)]
         return self
 

@@ -142,14 +142,8 @@ static int describe_file(struct load *load, const char *file)
 }
 
 /* Using a definition again withdraws an acceptance of losing its keys. */
-static void use_definition(struct load *load, struct action_keys *keys)
+static void use_entry(struct load *load, struct definition_entry *entry)
 {
-	struct definition_entry *entry =
-		load_add_entry(load, (struct definition_entry){keys->own.id, .server = keys->server,
-							       .ends_ms = 1});
-
-	if (!load_has_definition(load, keys->own.id))
-		load_add_definition(load, &keys->own);
 	if (entry && entry->ends_ms) {
 		entry->revision = load->index.revision + 1;
 		entry->ends_ms = entry->checked = 0;
@@ -157,6 +151,18 @@ static void use_definition(struct load *load, struct action_keys *keys)
 	}
 	if (entry)
 		entry->flags |= load->flags;
+}
+
+static void use_definition(struct load *load, struct action_keys *keys)
+{
+	const struct definition_entry ended = {keys->own.id, .server = keys->server, .ends_ms = 1};
+
+	use_entry(load, load->link ? load_add_entry_of(load, ended, load->project)
+				   : load_add_entry(load, ended));
+	if (load->link)
+		use_entry(load, load_add_entry_of(load, ended, load->link));
+	if (!load_has_definition(load, keys->own.id))
+		load_add_definition(load, &keys->own);
 }
 
 static void add_earlier(struct load *load, struct action_keys *keys, int64_t id)
@@ -308,8 +314,8 @@ static int make_pass(struct load *load, char *why, size_t why_size)
 								       : STORE_LOST;
 }
 
-int changes_load(struct gate *gate, struct settings *settings, const char *file, char *why,
-		 size_t why_size)
+int changes_load(struct gate *gate, struct settings *settings, const char *file, const char *link,
+		 char *why, size_t why_size)
 {
 	struct load *load;
 	bool is_explained = false;
@@ -319,6 +325,7 @@ int changes_load(struct gate *gate, struct settings *settings, const char *file,
 	if (load) {
 		load->gate = gate;
 		load->settings = settings;
+		load->link = link ? hash_to_int(str_from(link)) : 0;
 		load->now_ms = env_wall_ms(gate->env);
 		arena_init(&load->mem, LOAD_MEMORY);
 		r = describe_file(load, file);

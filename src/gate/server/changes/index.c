@@ -115,6 +115,8 @@ static void restore_entry(struct load *load, struct definition_entry entry)
 	struct str owners = stored_text_of(load, owners_name(load, entry.id));
 	size_t at = find_owner(owners, load->project);
 
+	if (load->link)
+		at = MIN(at, find_owner(owners, load->link));
 	if (at + OWNER_SIZE > owners.len)
 		return;
 	entry.flags = strtoll(owners.at + at + 16, NULL, 16);
@@ -173,7 +175,8 @@ int load_write_index(struct load *load, struct store_administration audit)
 /* The gateways of a cluster may keep one file under different paths. */
 bool load_owns(const struct load *load, const struct definition_entry *entry)
 {
-	return entry->project == load->project || entry->flags & load->flags;
+	return entry->project == load->project || (load->link && entry->project == load->link) ||
+	       entry->flags & load->flags;
 }
 
 bool load_is_first_entry(const struct load *load, size_t index)
@@ -209,7 +212,7 @@ static struct definition_entry *find_replaceable(struct load *load, int64_t id)
 
 		if (entry->id != id)
 			continue;
-		if (!(entry->flags & DEFINITION_SERVED) &&
+		if (!(entry->flags & DEFINITION_SERVED) && !load_owns(load, entry) &&
 		    (!id || is_in_use || (entry->ends_ms && entry->ends_ms <= load->now_ms)))
 			last = entry;
 		is_in_use |= !entry->ends_ms;
@@ -236,8 +239,19 @@ struct definition_entry *load_add_entry(struct load *load, struct definition_ent
 {
 	struct definition_entry *place = load_find_entry(load, entry.id);
 
-	if (place)
-		return place;
+	return place ? place : load_add_entry_of(load, entry, load->project);
+}
+
+struct definition_entry *load_add_entry_of(struct load *load, struct definition_entry entry,
+					   int64_t project)
+{
+	struct definition_entry *place;
+
+	for (size_t i = 0; i < load->index.count; i++) {
+		place = &load->index.entries[i];
+		if (place->id == entry.id && place->project == project)
+			return place;
+	}
 	place = find_replaceable(load, entry.id);
 	if (place && entry.id)
 		add_former_owner(load, place);
@@ -246,7 +260,7 @@ struct definition_entry *load_add_entry(struct load *load, struct definition_ent
 	if (!place)
 		return NULL;
 	*place = entry;
-	place->project = load->project;
+	place->project = project;
 	place->flags |= load->flags;
 	return place;
 }

@@ -35,6 +35,7 @@ struct load {
 	struct arena mem;
 	int64_t now_ms;
 	int64_t project, flags; /* as in a definition_entry */
+	int64_t link;		/* a second `project` of the file; or 0 */
 	int64_t shape;		/* a digest of the definitions of all actions */
 	int64_t reach;		/* a digest of its upstreams, its servers and `undeclared` */
 	int failure;		/* the first; check it after each stage */
@@ -64,6 +65,9 @@ bool load_is_first_entry(const struct load *load, size_t index);
 struct definition_entry *load_find_entry(struct load *load, int64_t id);
 /* The same, adding `entry` if there is none. NULL after a failure. */
 struct definition_entry *load_add_entry(struct load *load, struct definition_entry entry);
+/* The same for exactly that value of `project`. */
+struct definition_entry *load_add_entry_of(struct load *load, struct definition_entry entry,
+					   int64_t project);
 /* Sets its id, and stores it with the index unless it is stored. */
 void load_add_definition(struct load *load, struct key_definition *definition);
 bool load_has_definition(struct load *load, int64_t id);

@@ -1,0 +1,3 @@
+sources += files(
+  'harmless.c',
+  'trust.c')
