@@ -5,6 +5,7 @@
 // the server has refused it. The gateway learns of such a refusal, and takes it from no one without the wrapper's key.
 import { subscribe } from 'node:diagnostics_channel';
 import { readdirSync, realpathSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { pathToFileURL } from 'node:url';
 
 const OPTIONS = ['--enable-proxy', '--headers-timeout', '0', '--body-timeout', '0', '--protocol', 'auto'];
@@ -122,6 +123,34 @@ async function allowNewServers(directory) {
 	}
 }
 
+// Streamable HTTP and the older event stream accept events. Only a session's end and that stream's messages do not.
+function isForServer({method, body}, headers) {
+	return headers.get('Accept')?.includes('text/event-stream') || method === 'DELETE' ||
+		(typeof body === 'string' && body.includes('"jsonrpc":'));
+}
+
+// mcp-remote also adds the entry's headers to OAuth discovery, registration and token requests. It makes those with
+// undici, so this must precede its imports.
+function confineHeaders(program) {
+	const undici = createRequire(program)('undici'), {fetch} = undici;
+	const entry = process.argv.filter((_, index) => process.argv[index - 1] === '--header')
+		.map((line) => line.replace(/\$\{(\w+)}/g, (_, name) => process.env[name] ?? '').split(/:(.*)/s));
+
+	undici.fetch = (url, init = {}) => {
+		const headers = new Headers(init.headers);
+
+		if (isForServer(init, headers)) return fetch(url, init);
+		for (const [name, value] of entry) {
+			// The request may have its own value too, such as the client's credentials in Authorization.
+			const own = `${headers.get(name) ?? ''}, `.replace(`${value.trim()}, `, '').slice(0, -2);
+
+			if (own) headers.set(name, own);
+			else headers.delete(name);
+		}
+		return fetch(url, {...init, headers: [...headers]});
+	};
+}
+
 // A proxy would reach its own loopback interface. A run's proxy has its own exceptions.
 function exemptLoopback() {
 	const listed = process.env.no_proxy ?? process.env.NO_PROXY ?? '';
@@ -143,6 +172,7 @@ async function patch(program) {
 		if (request.method === 'POST' && [301, 302, 303].includes(response.statusCode)) redirects++;
 	});
 	reportRefusals();
+	confineHeaders(program);
 	// The package exports neither of its transports. It sets this property on the one that carries the host's messages.
 	Object.defineProperty(Object.prototype, 'onStreamReconnect', {
 		set(value) {

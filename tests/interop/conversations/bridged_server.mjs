@@ -1,5 +1,6 @@
-// Usage: bridged_server.mjs both|modern|oauth|sessions|CERTIFICATE KEY
+// Usage: bridged_server.mjs both|modern|oauth|issuer|sessions|CERTIFICATE KEY
 // A remote MCP server on loopback, built on the SDK, which is also a proxy to itself. It prints its port.
+// With `issuer`, its authorization server has another origin.
 // GET /state returns what happened. POST /next with {status, text, headers, works} plans the response to a call.
 // POST /forget ends every session and sign-in. After POST /pause it accepts no connection until its input has a line.
 import { randomUUID } from 'node:crypto';
@@ -17,8 +18,11 @@ import { z } from 'zod';
 import { requireToken } from '../remote_mcp/oauth.mjs';
 
 const [mode, key] = process.argv.slice(2);
-const state = { orders: [], calls: [], grants: [], tunnels: [] };
-const app = express().use(express.json());
+const state = { orders: [], calls: [], grants: [], tunnels: [], requests: [] };
+const app = express().use(express.json()).use(({ path, headers }, response, next) => {
+  state.requests.push({ path, key: headers['x-api-key'], authorization: headers.authorization });
+  next();
+});
 const plan = [], tokens = new Set(), sessions = new Set(), streams = new Map();
 
 function build() {
@@ -56,6 +60,8 @@ function serve(origin) {
   app.post('/token', express.urlencoded(), (request, response, next) => (
     request.body.grant_type === 'refresh_token' ? response.status(400).json({ error: 'invalid_grant' }) : next()));
   if (mode === 'oauth') requireToken(app, new URL('/mcp', origin), tokens, state.grants);
+  if (mode === 'issuer')
+    requireToken(app, new URL('/mcp', origin), tokens, state.grants, origin.replace('127.0.0.1', 'localhost'));
   if (mode === 'sessions') app.use('/mcp', requireSession);
   app.all('/mcp', followPlan, (request, response) => handler(request, response, request.body));
   app.get('/sse', (request, response) => {

@@ -180,6 +180,31 @@ def test_a_call_waits_a_while_for_a_sign_in_and_is_never_sent_after_that(shop):
     assert shop.orders() == ['a', 'b', 'c']
 
 
+@pytest.mark.parametrize('mode', ['oauth', 'issuer'])
+def test_the_authorization_server_gets_no_header_of_the_entry(shop, mode):
+    client = shop.start(mode).convert(headers={'X-Api-Key': 'key: for, the server'}).connect()
+    assert outcome(client.call('order', item='a')) == 'created'
+    shop.ask('/forget')  # the bridge tries its refresh token, and signs in again
+    assert outcome(client.call('order', item='b')) == 'created'
+    seen = {(each['path'], each.get('key')) for each in shop.ask('/state')['requests']}
+    assert {each for each in seen if each[1] or each[0] == '/mcp'} == {('/mcp', 'key: for, the server')}
+    assert {('/token', None), ('/register', None), ('/.well-known/oauth-authorization-server', None)} <= seen
+
+
+def test_a_rejected_token_of_the_entry_stays_with_the_server(shop):
+    shop.start('issuer').convert(headers={'Authorization': 'Bearer static'}).launch().send(
+        id=1, method='initialize', params=HANDSHAKE)
+    eventually(lambda: shop.ask('/state')['grants'])
+    assert {each['path'] for each in shop.ask('/state')['requests'] if 'static' in str(each)} == {'/mcp'}
+
+
+def test_an_event_stream_and_its_messages_get_the_entrys_headers(shop):
+    client = shop.start('both').convert(type='sse', url=shop.url + '/sse', headers={'X-Api-Key': 'key'}).connect()
+    assert outcome(client.call('order', item='a')) == 'created'
+    assert {(each['path'], each.get('key')) for each in shop.ask('/state')['requests']
+            if each['path'] in ('/sse', '/messages')} == {('/sse', 'key'), ('/messages', 'key')}
+
+
 @pytest.mark.parametrize('mode, meta, revision', [('both', None, '2025-11-25'), ('both', MODERN, '2026-07-28'),
                                                   ('modern', None, '2026-07-28'), ('modern', MODERN, '2026-07-28')],
                          ids=['old', 'new', 'old host', 'new only'])

@@ -6,7 +6,7 @@ import { requireBearerAuth } from '@modelcontextprotocol/sdk/server/auth/middlew
 import { mcpAuthRouter } from '@modelcontextprotocol/sdk/server/auth/router.js';
 
 // Requires one of `tokens` at `url`. Each grant adds a token, and appends its type to `grants`.
-export function requireToken(app, url, tokens, grants) {
+export function requireToken(app, url, tokens, grants, issuer = url.origin) {
   const clients = new Map();
   const challenges = new Map();
 
@@ -36,6 +36,6 @@ export function requireToken(app, url, tokens, grants) {
     },
   };
   const resourceMetadataUrl = `${url.origin}/.well-known/oauth-protected-resource${url.pathname}`;
-  app.use(mcpAuthRouter({ provider, issuerUrl: new URL(url.origin), resourceServerUrl: url }));
+  app.use(mcpAuthRouter({ provider, issuerUrl: new URL(issuer), resourceServerUrl: url }));
   app.use(url.pathname, requireBearerAuth({ verifier: provider, resourceMetadataUrl }));
 }
