@@ -241,10 +241,14 @@ int payload_value_text(const struct payload *payload, const struct json_value *v
 	return 0;
 }
 
-/* A parameter below the pointer, such as ids[0] for `ids`, counts with the rest of its name. */
-static void add_parameters(struct str text, struct str pointer, struct arena *mem,
+/*
+ * A parameter below the pointer, such as ids[0] for `ids`, counts with the rest of its name.
+ * Returns whether the pointer's own parameter has another value beside it.
+ */
+static bool add_parameters(struct str text, struct str pointer, struct arena *mem,
 			   struct buf *values)
 {
+	bool has_own = false, has_several = false;
 	struct query_pair pair;
 
 	while (query_pair_next(&text, &pair) && !values->is_spoiled) {
@@ -259,29 +263,39 @@ static void add_parameters(struct str text, struct str pointer, struct arena *me
 		(void)query_decode(&pair.value, true, mem);
 		if (name.len ? name.at[0] != '/' : str_equal(pair.value, buf_str(values)))
 			continue;
+		has_own |= !name.len;
+		has_several |= values->len > 0;
 		if (values->len || name.len)
 			buf_printf(values, "\n%.*s %zu ", STR_ARG(name), pair.value.len);
 		buf_append_str(values, pair.value);
 	}
+	return has_own && has_several;
+}
+
+/* Appends the field's text in the arguments or a JSON body. */
+static void add_json(const struct payload *payload, struct str pointer, struct arena *mem,
+		     struct buf *values)
+{
+	const struct json_value *value =
+		payload->arguments ? json_at(payload->arguments, pointer) : NULL;
+	struct str text = STR("");
+
+	/* A JSON-RPC call's own `id` changes with each attempt, or starts at 1 in each process. */
+	if (!value && payload->json && !payload->is_rpc)
+		value = json_at(payload->json, pointer);
+	values->is_spoiled |= payload_value_text(payload, value, mem, &text) < 0;
+	buf_append_str(values, text);
 }
 
 int payload_field(const struct payload *payload, struct str pointer, struct arena *mem,
 		  struct str *out_text)
 {
-	const struct json_value *value =
-		payload->arguments ? json_at(payload->arguments, pointer) : NULL;
-	struct str text = STR("");
 	struct buf values;
 
 	if (payload->relabelled && !payload->is_form) /* a file name lacks its quotes */
 		return payload_field(payload->relabelled, pointer, mem, out_text);
-	/* A JSON-RPC call's own `id` changes with each attempt, or starts at 1 in each process. */
-	if (!value && payload->json && !payload->is_rpc)
-		value = json_at(payload->json, pointer);
-	if (payload_value_text(payload, value, mem, &text) < 0)
-		return FAIL_MEMORY;
 	buf_init(&values, mem->ceiling);
-	buf_append_str(&values, text);
+	add_json(payload, pointer, mem, &values);
 	if (payload->is_form)
 		add_parameters(payload->body, pointer, mem, &values);
 	add_parameters(payload->query, pointer, mem, &values);
@@ -289,4 +303,30 @@ int payload_field(const struct payload *payload, struct str pointer, struct aren
 	if (!out_text->at)
 		return FAIL_MEMORY;
 	return out_text->len ? 0 : PAYLOAD_ABSENT;
+}
+
+int payload_check_field(const struct payload *payload, struct str pointer, bool is_list,
+			struct arena *mem)
+{
+	struct buf body, query;
+	bool is_repeated, differs;
+	int r;
+
+	if (payload->relabelled && !payload->is_form)
+		return payload_check_field(payload->relabelled, pointer, is_list, mem);
+	if (!payload->is_form && !payload->query.len)
+		return 0;
+	buf_init(&body, mem->ceiling);
+	buf_init(&query, mem->ceiling);
+	if (!payload->is_form)
+		add_json(payload, pointer, mem, &body);
+	is_repeated = payload->is_form && add_parameters(payload->body, pointer, mem, &body);
+	is_repeated |= add_parameters(payload->query, pointer, mem, &query);
+	differs = body.len && query.len && !str_equal(buf_str(&body), buf_str(&query));
+	r = differs ? PAYLOAD_CONFLICT : is_repeated && !is_list ? PAYLOAD_REPEATED : 0;
+	if (body.is_spoiled || query.is_spoiled)
+		r = FAIL_MEMORY;
+	buf_fini(&body);
+	buf_fini(&query);
+	return r;
 }

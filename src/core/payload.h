@@ -40,7 +40,7 @@ struct payload {
 	bool is_unreadable; /* it has a body that is neither valid JSON nor a form */
 };
 
-enum { PAYLOAD_ABSENT = 1 };
+enum { PAYLOAD_ABSENT = 1, PAYLOAD_CONFLICT, PAYLOAD_REPEATED };
 
 /* Results live in `mem` or point into the request. Running out of memory counts as doubt. */
 void payload_read(struct payload *payload, struct arena *mem);
@@ -51,6 +51,13 @@ void payload_read(struct payload *payload, struct arena *mem);
  */
 int payload_field(const struct payload *payload, struct str pointer, struct arena *mem,
 		  struct str *out_text);
+
+/*
+ * Could servers read different values for the field? 0; PAYLOAD_CONFLICT: its values in the body
+ * and the query differ; PAYLOAD_REPEATED: it has several in one of them, without []; FAIL_MEMORY.
+ */
+int payload_check_field(const struct payload *payload, struct str pointer, bool is_list,
+			struct arena *mem);
 
 /* The `id` of its only JSON-RPC call, as it is written in `body`; or empty. */
 struct str payload_rpc_id(const struct payload *payload);

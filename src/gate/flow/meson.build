@@ -2,6 +2,7 @@ sources += files(
   'claim_result.c',
   'concealment.c',
   'declared/call_owners.c',
+  'declared/conflict.c',
   'declared/delivery.c',
   'declared/earlier.c',
   'declared/enclosing_call.c',

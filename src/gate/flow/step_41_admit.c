@@ -21,6 +21,13 @@ bool request_has_left(const struct request *request)
 	return request->is_gone || (request->face->has_left && request->face->has_left(request));
 }
 
+/* A stored write with such a key is still replayed and continued. */
+static bool has_key_conflict(const struct request *request)
+{
+	return request->declared && request->declared->conflict &&
+	       request->declared->claim.step == DECLARED_SEND;
+}
+
 static struct hold_refusal check_holds(struct request *request)
 {
 	const struct request_input *input = &request->input;
@@ -63,9 +70,9 @@ int step_admit_add_to_claim(struct request *request)
 			request->left_while_waiting || request->is_gone;
 	if (holds_exist(request->policy.settings))
 		request->hold = check_holds(request);
-	request->command.claim.is_held = request->hold.problem != PROBLEM_NONE;
+	request->command.claim.is_held = request->hold.problem || has_key_conflict(request);
 	request->command.claim.must_not_send =
-		request->left_while_waiting || request->hold.problem ||
+		request->left_while_waiting || request->command.claim.is_held ||
 		(pause_applies(ticket) &&
 		 !(request->policy.action && request->policy.action->is_outbox));
 	return 0;
@@ -108,6 +115,12 @@ static enum step admit(struct request *request, bool is_gone)
 
 enum step step_admit_start(struct request *request)
 {
+	if (has_key_conflict(request)) {
+		not_sent(request, PROBLEM_BODY_MALFORMED, request->declared->conflict);
+		request->is_paused = false;
+		request->result.outcome = OUTCOME_REFUSED;
+		return STEP_ANSWER;
+	}
 	if (request->hold.problem)
 		return not_sent(request, request->hold.problem, request->hold.detail);
 	if (request->left_while_waiting)

@@ -23,6 +23,7 @@ struct declared_write {
 	struct str generated_token;
 	struct hash replayed_key; /* names the client's idempotency key within the action */
 	struct str signer;	  /* its account without the signature, if that has one; or empty */
+	const char *conflict;	  /* why its key has no single value; or NULL */
 
 	/* earlier.c */
 	size_t lookup_room;
@@ -60,6 +61,9 @@ struct declared_match {
 
 /* After the body was parsed. Sets request->declared, and returns STEP_CLAIM or STEP_ANSWER. */
 enum step declared_read(struct request *request);
+
+/* Sets write->conflict. Such a request can get a stored write, but makes none. 0, FAIL_MEMORY. */
+int declared_find_conflict(const struct request *request, struct declared_write *write);
 
 /* Completes request->command. 0, FAIL_MEMORY. */
 int declared_add_to_claim(struct request *request);

@@ -43,6 +43,8 @@ enum step declared_read(struct request *request)
 	if (r == PAYLOAD_ABSENT)
 		return refuse_missing(request, write);
 	if (r == 0)
+		r = declared_find_conflict(request, write);
+	if (r == 0)
 		r = read_lookups(request, write);
 	if (r == 0)
 		r = enclosing_call_match(request);

@@ -223,6 +223,47 @@ def field_is_found_in_a_form_or_query(job):
     job.is_refused('request-differs', invoice=job.invoice + '-query', amount=490)
 
 
+@row('http')
+def field_with_different_values_is_refused(job):
+    own, other = f'invoice={job.invoice}', f'invoice={job.invoice}-2'
+    conflicts = [{'suffix': f'?{other}'}, {'suffix': '?invoice[]=2'}, {'invoice': ABSENT, 'suffix': f'?{own}&{other}'},
+                 {'body': f'{other}&{own}', 'headers': FORM}, {'body': own, 'headers': FORM, 'suffix': f'?{other}'},
+                 {'body': f'{own}&invoice[]=2', 'headers': FORM}]
+    job.is_refused('body-malformed', 'different values for invoice', key=(key := new_key()), **conflicts[0])
+    first = job.is_sent(key=key)
+    for request in conflicts:
+        job.is_refused('body-malformed', 'different values for invoice', **request)
+    job.is_replayed(first)
+
+
+@row('http')
+def equal_values_and_lists_are_no_conflict(job):
+    own = f'invoice={job.invoice}'
+    for request in ({'suffix': f'?{own}'}, {'invoice': 7, 'suffix': '?invoice=7&invoice=%37'},
+                    {'body': f'{own}-form&{own}-form&tag=a&tag=b', 'headers': FORM, 'suffix': '?tag=c'},
+                    {'body': f'invoice[]={job.invoice}&invoice[]=2', 'headers': FORM},
+                    {'body': f'invoice[0]={job.invoice}&invoice[1]=2', 'headers': FORM}):
+        job.is_replayed(job.is_sent(**request), **request)
+
+
+@row('http', fields={'invoice': {'type': 'array', 'items': {'type': 'string'}}}, unknown_fields='keep')
+def declared_list_may_repeat_its_parameter(job):
+    request = {'body': f'invoice={job.invoice}&invoice=2&amount=49', 'headers': FORM}
+    job.is_replayed(job.is_sent(**request), **request)
+
+
+@row('http', fields={'invoice': {'type': 'string'}}, unknown_fields='keep')
+def declared_field_with_another_value_in_the_query_is_refused(job):
+    job.is_sent()
+    job.is_refused('body-malformed', 'invoice', invoice=job.invoice + '-2', suffix=f'?invoice={job.invoice}')
+
+
+@row('http', unique={'by': ['header:X-Order']})
+def header_with_different_values_is_refused(job):
+    job.is_sent(headers={'X-Order': job.invoice})
+    job.is_refused('body-malformed', 'X-Order', headers={'X-Order': job.invoice, 'x-order': '2'})
+
+
 @row('http', unique={'by': ['header:X-Order']})
 def field_is_found_in_a_header(job):
     job.is_replayed(job.is_sent(headers={'X-Order': job.invoice}), headers={'x-order': job.invoice})
