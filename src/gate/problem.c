@@ -293,9 +293,9 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 	[PROBLEM_RESPONSE_WITHHELD] =
 		{"response-withheld", 403, "The status API does not return this response",
 		 ADVICE_SAME_KEY, 1,
-		 "The write had a secret or a header that this query lacks, or it was anonymous "
-		 "and accounts.anonymous_responses is `deny`. Repeat the request with the same "
-		 "idempotency key to receive the stored response."},
+		 "The write had a secret, signature or header that this query lacks, or it was "
+		 "anonymous and accounts.anonymous_responses is `deny`. Repeat the request with "
+		 "the same idempotency key to receive the stored response."},
 	[PROBLEM_BUSINESS_KEY_TAKEN] =
 		{"business-key-taken", 409, "The business key is already in use", ADVICE_STOP, 0,
 		 "Another account, tenant or task has an operation with the same business key, and "

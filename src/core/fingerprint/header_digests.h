@@ -23,7 +23,7 @@ enum header_kind {
 	HEADER_COOKIE_USER = 5,
 	HEADER_FACT = 6,
 	HEADER_UPSTREAM = 7, /* its name is the upstream's */
-	HEADER_SECRET = 8,   /* a query parameter, which only guards the response */
+	HEADER_SECRET = 8,   /* a query parameter or signature, which only guards the response */
 };
 
 struct header_name {
@@ -38,11 +38,12 @@ struct header_value {
 
 /* Facts about the whole request. The numbers are stored. */
 enum header_flag {
-	HEADERS_RECORDED = 1,	/* without it, nothing is compared */
-	HEADERS_RANDOM_KEY = 2, /* the idempotency key is evidence of one sender */
-	HEADERS_PRIVATE = 4,	/* with a secret that only a repeat of the request can show */
-	HEADERS_SECTIONS = 16,	/* of a version 2 write: see header_digests_split(). 8 is taken */
-	HEADERS_SCREENED = 32,	/* its query and body were searched for secrets */
+	HEADERS_RECORDED = 1,	 /* without it, nothing is compared */
+	HEADERS_RANDOM_KEY = 2,	 /* the idempotency key is evidence of one sender */
+	HEADERS_PRIVATE = 4,	 /* with a secret that only a repeat of the request can show */
+	HEADERS_SECTIONS = 16,	 /* of a version 2 write: see header_digests_split(). 8 is taken */
+	HEADERS_SCREENED = 32,	 /* its query and body were searched for secrets */
+	HEADERS_SIGNATURES = 64, /* its sender's section has its signatures, if it had any */
 };
 
 enum header_role {

@@ -186,7 +186,8 @@ int header_check_add_sender(const struct header_request *request,
 				&sections.sender) != 0)
 		return FAIL_MEMORY;
 	sections.fields = fields;
-	check->digests = header_digests_join(header_digests_flags(check->digests) | request->flags,
+	check->digests = header_digests_join(header_digests_flags(check->digests) | request->flags |
+						     HEADERS_SIGNATURES,
 					     &sections, mem);
 	check->context = request->settings;
 	check->role_of = role_in_force;

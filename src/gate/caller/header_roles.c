@@ -43,6 +43,7 @@ static const char tracing_names[] =
 /* Unless the rest of the name says otherwise, as in X-Datadog-Api-Key. */
 static const char attempt_families[] =
 	"X-SDK-* X-Retry-* Retry-* X-Attempt-* X-Trace-* grpc-accept-* " VENDOR_ATTEMPT_FAMILIES;
+#define SIGNATURE_ENDINGS "*signature signaturev signaturesha signatureed sig sign hmac hmacsha"
 static const char attempt_endings[] =
 	"*requestid requestuuid requestguid reqid *correlationid *traceid tracingid logid *spanid "
 	"parentspan "
@@ -52,8 +53,8 @@ static const char attempt_endings[] =
 	"noncevalue noncestr *captchatoken retried try trycount taskexecutioncount "
 	"queuestart *timeout timeoutms timeoutseconds deadline "
 	"retry retries *retrycount retrynum retrynumber retryreason attempt attempts *attemptcount "
-	"attemptnum attemptnumber attemptno deliverycount redeliverycount "
-	"*signature signaturev signaturesha signatureed sig sign hmac hmacsha contentsha *nonce "
+	"attemptnum attemptnumber attemptno deliverycount redeliverycount " SIGNATURE_ENDINGS
+	" contentsha *nonce "
 	"*useragent *clientip *userip telemetry sdkversion clientversion appversion libraryversion "
 	"*idempotencykey idempotencytoken idempotencyid";
 
@@ -185,6 +186,18 @@ bool header_is_transport(struct header_name name)
 	if (name.kind == HEADER_PREFERENCE)
 		return role_of_preference(name.text) == HEADER_IGNORED;
 	return name.kind == HEADER_PLAIN && name_cache_get(&cache, name.text, classify_transport);
+}
+
+static uint8_t classify_signature(struct str name)
+{
+	return name_has_ending(name, SIGNATURE_ENDINGS);
+}
+
+bool header_is_signature(struct str name)
+{
+	static thread_local struct name_cache cache;
+
+	return name_cache_get(&cache, name, classify_signature);
 }
 
 enum { NAMES_CSRF_TOKEN = 1, NAMES_SECRET = 2 };

@@ -16,6 +16,9 @@ enum header_role header_role_as_stored(const struct settings *settings, struct h
 /* Do the built-in lists say that it describes the transport or the attempt? */
 bool header_is_transport(struct header_name name);
 
+/* It changes with each attempt, but may be all that authenticates the request. */
+bool header_is_signature(struct str name);
+
 /* Is it a second factor, such as X-TOTP, that needs a new value for each attempt? */
 bool header_is_single_use(const struct settings *settings, struct header_name name);
 

@@ -181,10 +181,12 @@ static void add_authorization(struct collection *it, const struct http_field *fi
 {
 	uint64_t signer = principal_signer(field->value);
 
-	if (signer)
+	if (signer) {
 		add_number(it, HEADER_PLAIN, field->name, signer);
-	else if (!it->rules->has_verified_token)
+		add(it, HEADER_SECRET, field->name, field->value);
+	} else if (!it->rules->has_verified_token) {
 		add(it, HEADER_PLAIN, field->name, field->value);
+	}
 }
 
 static void add_user(struct collection *it, enum header_kind kind, struct str name,
@@ -249,6 +251,8 @@ static void add_header(struct collection *it, const struct http_field *field)
 
 	if (is_for_gateway(it, field))
 		return;
+	if (header_is_signature(name.text) && field->value.len)
+		add(it, HEADER_SECRET, name.text, field->value);
 	if (str_equal_nocase(name.text, STR("Cookie"))) {
 		add_parts(it, HEADER_COOKIE, field->value);
 	} else if (str_equal_nocase(name.text, STR("Prefer"))) {

@@ -1,7 +1,10 @@
 /* Decides which stored responses a request may not see (see concealment.h). */
 #include "gate/flow/concealment.h"
 
+#include "core/rules/mask.h"
+#include "core/rules/tool_call.h"
 #include "core/token.h"
+#include "gate/caller/account.h"
 #include "gate/caller/sender.h"
 #include "gate/flow/declared/declared.h"
 #include "gate/project.h"
@@ -26,6 +29,20 @@ bool concealment_is_due(const struct settings *settings, struct vault *vault,
 		return true;
 	return sender_compare(&rules, stored.sender, header_digests_split(asker->digests).sender)
 		.may_be_other;
+}
+
+/* Release 0.11.0 stored no trace of a signature, which may have been an anonymous write's login. */
+bool concealment_needs_request(const struct settings *settings, const struct store_operation *write)
+{
+	struct masked_path room;
+
+	if (!(header_digests_flags(write->header_digests) & HEADERS_SIGNATURES) &&
+	    str_equal(write->account, STR(ACCOUNT_ANONYMOUS)))
+		return true;
+	return !str_equal(write->method, STR(TOOL_CALL_METHOD)) &&
+	       str_contains(mask_path(operation_action(settings, write), write->path,
+				      STR(PATH_MASK), &room),
+			    STR(PATH_MASK));
 }
 
 static bool has_client_key(const struct store_operation *write)

@@ -16,6 +16,10 @@ bool concealment_is_due(const struct settings *settings, struct vault *vault,
 			const struct store_operation *write, const struct header_check *asker,
 			struct arena *mem);
 
+/* Did the write have a secret that no status query can show, such as one in its path? */
+bool concealment_needs_request(const struct settings *settings,
+			       const struct store_operation *write);
+
 /* Would a repeat of the write's request get its response, instead of being sent? */
 bool concealment_is_replayable(const struct settings *settings, const struct store_operation *write,
 			       const struct store_rule_view *view, int64_t now_ms);

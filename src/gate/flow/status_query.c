@@ -84,8 +84,11 @@ static void refuse_other_headers(struct status_query *query)
 
 static bool is_concealed(const struct status_query *query, const struct store_operation *write)
 {
-	return concealment_is_due(query->generation->settings, query->worker->gate->vault, write,
-				  &query->headers, query->mem);
+	const struct settings *settings = query->generation->settings;
+
+	return concealment_needs_request(settings, write) ||
+	       concealment_is_due(settings, query->worker->gate->vault, write, &query->headers,
+				  query->mem);
 }
 
 /* A client that is told to repeat its request must not make a second write with that. */

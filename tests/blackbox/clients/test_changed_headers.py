@@ -49,3 +49,14 @@ def test_a_write_with_a_secret_still_gets_its_lost_response(send, upstream, url,
     first = send('journal.db', **options)
     lose_response(tmp_path / 'journal.db')
     assert (send('journal.db', **options, wait=20)['body'], upstream.effects(path)) == (first['body'], 1)
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('suffix, headers', [('/ghp_0a1B2c3D4e5F6g7H8i9J', {}), ('', {'X-Signature': '9f86d081'})],
+                         ids=['path', 'signature'])
+def test_a_write_with_a_path_secret_or_signature_gets_its_lost_response(send, upstream, url, path, tmp_path, suffix,
+                                                                        headers):
+    options = {'url': url + suffix, 'step': 'pay', 'headers': headers}
+    first = send('journal.db', **options)
+    lose_response(tmp_path / 'journal.db')
+    assert (send('journal.db', **options, wait=20)['body'], upstream.effects(path + suffix)) == (first['body'], 1)

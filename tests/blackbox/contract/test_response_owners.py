@@ -26,7 +26,11 @@ ACTIONS = {
     'content': {'route': 'POST /content', 'unique': {'per': 'content'}},
     'timed': {'route': 'POST /timed', 'unique': {'per': 'content', 'for': f'{stored_seconds(5)}s'}},
     'keyed': {'route': 'POST /keyed'},
+    'room': {'route': 'POST /rooms/{token}', 'unique': {'by': ['invoice']}},
+    'hook': {'route': 'POST /services/T1/B1/abc'},
+    'bot': {'route': 'POST /{bot}/send', 'unique': {'by': ['invoice']}},
 }
+BOT = '/bot1234567:AAHk3vQ9xLm2Rt7YpB4nWc8Hd5Js1Fg6Ua0'
 FORM = {'Content-Type': 'application/x-www-form-urlencoded'}
 
 
@@ -78,6 +82,12 @@ IN_BODY = {
     'in_text': lambda value: {'fields': {'dsn': f'host=db password={value}'}},
     'form': lambda value: {'fields': {'user[password]': value}, 'is_form': True},
 }
+SIGNED = {
+    'signature': lambda value: {'headers': {'X-Hub-Signature-256': value}},
+    'signing_key': lambda value: {'headers': {
+        'Authorization': 'AWS4-HMAC-SHA256 Credential=AKIAFIRST/20270101/us-east-1/bank/aws4_request, '
+                         f'SignedHeaders=x-amz-date, Signature={value.encode().hex():0>64}'}},
+}
 SECRETS = IN_HEADERS | IN_QUERY | IN_BODY
 
 
@@ -122,6 +132,42 @@ def test_what_the_status_api_gives_the_owner(user, token, kind, path):
     stored = ann.get(f'/{first.operation}/response')
     assert ann.get(f'/{first.operation}').json()['state'] == 'completed'
     assert stored.slug == 'response-withheld' if kind in IN_BODY else stored.body == first.body
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('path', ['/pay', '/keyed'])
+@pytest.mark.parametrize('kind', SIGNED)
+def test_a_status_query_needs_the_signature_but_a_retry_may_sign_again(user, upstream, token, kind, path):
+    since, ann, again = upstream.mark(), user(**SIGNED[kind]('ann')), user(**SIGNED[kind]('later'))
+    first = ann.write(path, token, token)
+    for other in user(), again:
+        assert not [seen for seen in other.looks(first.operation, token, token) if PRIVATE in seen]
+    assert again.get(f'/{first.operation}/response').slug == 'response-withheld'
+    assert ann.get(f'/{first.operation}/response').body == again.write(path, token, token).body == first.body
+    assert shows(first) and upstream.effects(path, since) == 1
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('path', ['/rooms/opensesame', f'{BOT}/send', '/services/T1/B1/abc'])
+def test_only_a_repeat_shows_a_secret_in_the_path(user, upstream, token, path):
+    upstream.always(path, CREATED)
+    since, first = upstream.mark(), user().write(path, token, token)
+    assert not [seen for seen in user().looks(first.operation, token, token) if PRIVATE in seen]
+    assert user().get(f'/{first.operation}/response').slug == 'response-withheld'
+    assert shows(user().write(path, token, token)) and upstream.effects(path, since) == 1
+
+
+def test_a_recorded_write_with_a_signature_or_a_secret_in_its_path(user, upstream):
+    upstream.always(f'{BOT}/undeclared', CREATED)
+    assert shows(user().write(f'{BOT}/undeclared', 1))
+    assert shows(user(**SIGNED['signature']('ann')).write('/undeclared', 1))
+    both = eventually(lambda: len(found := user().get(state='completed').json()['operations']) == 2 and found)
+    assert not [seen for each in both for seen in user().looks(each['id'], '1', each['token']) if PRIVATE in seen]
+
+
+def test_an_id_in_the_path_is_no_secret(user, upstream, token):
+    upstream.always(path := f'/{uuid.uuid4()}/send', CREATED)
+    assert shows(user().get(f'/{user().write(path, token).operation}/response'))
 
 
 def test_a_random_key_is_not_given_away_with_the_state(user):
