@@ -38,18 +38,14 @@ struct masking {
 	bool is_cut;
 };
 
-static void mask_segments(struct masking *masking, struct str path);
-static void mask_query(struct masking *masking, struct str query);
 static void append(struct masking *masking, struct str text);
+static void hide(void *context, struct str part);
 
 struct str path_mask_with(struct str path, struct str mark, struct masked_path *room)
 {
 	struct masking masking = {.path = path, .mark = mark, .room = room};
-	size_t end = str_find(path, '?');
 
-	mask_segments(&masking, str_of(path.at, end));
-	if (end < path.len)
-		mask_query(&masking, str_from_index(path, end + 1));
+	path_visit_secrets(path, hide, &masking);
 	if (!masking.len)
 		return path;
 	append(&masking, str_from_index(path, masking.copied));
@@ -99,8 +95,9 @@ static void append(struct masking *masking, struct str text)
 }
 
 /* `part` lies in the path, behind everything that was hidden before. */
-static void hide(struct masking *masking, struct str part)
+static void hide(void *context, struct str part)
 {
+	struct masking *masking = context;
 	size_t start = (size_t)(part.at - masking->path.at);
 
 	append(masking, str_of(masking->path.at + masking->copied, start - masking->copied));
@@ -153,6 +150,8 @@ static bool is_secret(struct str segment, struct str previous)
 
 	if (segment.len < SECRET_MIN || consists_of(segment, '0', '9', ""))
 		return false;
+	if (str_starts_with(segment, STR(PATH_MASK))) /* with a digest or an encrypted secret */
+		return segment.len > strlen(PATH_MASK);
 	text_decode(str_cut(segment, sizeof(room)), false, room, &text);
 	if (token_shape_has_vendor_token(text) || assigns_secret(text))
 		return true;
@@ -166,28 +165,26 @@ static bool is_secret(struct str segment, struct str previous)
 	       (name_is_among(previous, before_token) || name_is_among(previous, versions));
 }
 
-static void mask_segments(struct masking *masking, struct str path)
+void path_visit_secrets(struct str path, void (*visit)(void *context, struct str secret),
+			void *context)
 {
+	size_t end = str_find(path, '?');
+	struct str segments = str_of(path.at, end), query = str_from_index(path, end + 1);
 	struct str before[BEFORE] = {0}, segment;
+	struct query_pair pair;
 
-	while (str_split(&path, '/', &segment)) {
+	while (str_split(&segments, '/', &segment)) {
 		if (!segment.len)
 			continue;
 		if (ends_webhook_url(before) || is_secret(segment, before[0]))
-			hide(masking, segment);
+			visit(context, segment);
 		before[2] = before[1];
 		before[1] = before[0];
 		before[0] = segment;
 	}
-}
-
-static void mask_query(struct masking *masking, struct str query)
-{
-	struct query_pair pair;
-
-	while (query_pair_next(&query, &pair)) {
+	while (query.len && query_pair_next(&query, &pair)) {
 		if (pair.value.len &&
 		    (name_is_secret(pair.name) || is_secret(pair.value, pair.name)))
-			hide(masking, pair.value);
+			visit(context, pair.value);
 	}
 }

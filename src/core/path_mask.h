@@ -30,6 +30,10 @@ struct str path_mask_with(struct str path, struct str mark, struct masked_path *
 /* As path_mask(), for text that may also be a bare ID, which is returned as it is. */
 struct str path_mask_url(struct str text, struct masked_path *room);
 
+/* Calls `visit` for each part of `path` that path_mask() replaces, in order. */
+void path_visit_secrets(struct str path, void (*visit)(void *context, struct str secret),
+			void *context);
+
 /* Is `part`, a piece of `path`, missing from the masked path? */
 bool path_hides(struct str path, struct str part);
 

@@ -515,6 +515,28 @@ struct str mask_route(const struct action *action, struct str path, struct str m
 	return len ? str_of(room->text, put(room, len, str_from_index(path, from))) : path;
 }
 
+struct str mask_route_in_url(const struct action *action, struct str target, struct str url,
+			     struct arena *mem)
+{
+	struct str path = str_cut(target, str_find(target, '?')), shown;
+	struct masked_path room;
+	struct buf out;
+
+	shown = url.len ? mask_route(action, path, STR(PATH_MASK), &room) : path;
+	if (shown.at == path.at)
+		return url;
+	buf_init(&out, INT32_MAX);
+	while (url.len) {
+		struct str part = str_of(url.at, span_until(url, "/?&=#"));
+		bool is_hidden = is_segment(path, part) && !is_segment(shown, part);
+
+		buf_append_str(&out, is_hidden ? STR(PATH_MASK) : part);
+		buf_append_str(&out, str_cut(str_from_index(url, part.len), 1));
+		url = str_from_index(url, part.len + 1);
+	}
+	return text_take(&out, mem);
+}
+
 struct str mask_path(const struct action *action, struct str path, struct str mark,
 		     struct masked_path *room)
 {

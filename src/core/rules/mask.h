@@ -57,6 +57,10 @@ void mask_summary(struct str summary, struct str path, bool hides_all, struct bu
 struct str mask_route(const struct action *action, struct str path, struct str mark,
 		      struct masked_path *room);
 
+/* `url` without the segments that mask_route() hides in `target`. Empty without memory. */
+struct str mask_route_in_url(const struct action *action, struct str target, struct str url,
+			     struct arena *mem);
+
 /* `path` as it is shown: mask_route(), then path_mask_with(). */
 struct str mask_path(const struct action *action, struct str path, struct str mark,
 		     struct masked_path *room);

@@ -17,6 +17,7 @@
 
 #include "base/err.h"
 #include "core/command/cap.h"
+#include "core/rules/mask.h"
 #include "core/text.h"
 
 #include <stdio.h>
@@ -38,7 +39,7 @@ struct looking {
 	const struct action *action;
 	const struct json_value *command;
 	struct str account, lock_account;
-	struct str upstream;
+	struct str upstream, path;
 	struct str values[ROUTE_SEGMENTS_MAX]; /* of the route's parameters */
 	size_t value_count;
 	struct arena *mem;
@@ -94,6 +95,7 @@ static void find_parameters(struct looking *looking, struct str path)
 {
 	const struct action *action = looking->action;
 
+	looking->path = path;
 	looking->value_count = 0;
 	if (action->unique.count == 0 && action->lock.count == 0 && !action->budget.is_declared)
 		return;
@@ -344,6 +346,17 @@ static char *write_shown(char *out, struct str text)
 	return len < text.len ? put(out, cut) : out;
 }
 
+static bool is_secret_part(const struct looking *looking, const struct rule_part *part)
+{
+	struct masked_path room;
+
+	if (part->pointer.len)
+		return rule_is_secret(looking->action, part->pointer);
+	return part->parameter < looking->value_count &&
+	       !str_contains(mask_path(looking->action, looking->path, STR(PATH_MASK), &room),
+			     looking->values[part->parameter]);
+}
+
 /* "deployments environment=production service=web" */
 static int name_lock(struct looking *looking, const struct part_text *parts, struct str *out_name)
 {
@@ -364,9 +377,8 @@ static int name_lock(struct looking *looking, const struct part_text *parts, str
 			*end++ = ' ';
 		end = put(end, part->name);
 		*end++ = '=';
-		end = part->pointer.len && rule_is_secret(looking->action, part->pointer)
-			      ? put(end, STR("(secret)"))
-			      : write_shown(end, parts[i].text);
+		end = is_secret_part(looking, part) ? put(end, STR("(secret)"))
+						    : write_shown(end, parts[i].text);
 	}
 	*out_name = str_of(name, (size_t)(end - name));
 	return 0;

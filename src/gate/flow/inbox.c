@@ -5,6 +5,7 @@
 
 #include "core/token.h"
 #include "core/webhook.h"
+#include "gate/flow/secret_path.h"
 
 #include <stdio.h>
 
@@ -132,6 +133,7 @@ static bool is_other_endpoint(struct request *request)
 	struct str path;
 
 	return request->policy.action->route.parameter_count &&
+	       !secret_path_matches(request, request->command.operation.path) &&
 	       (path_normalise(request->command.operation.path, request->mem, &path, &unused) !=
 			0 ||
 		!str_equal(path, request->reading->path));

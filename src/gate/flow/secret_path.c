@@ -2,6 +2,7 @@
 #include "gate/flow/secret_path.h"
 
 #include "base/err.h"
+#include "core/path.h"
 #include "core/path_mask.h"
 #include "core/rules/mask.h"
 #include "gate/flow/request.h"
@@ -11,16 +12,40 @@ static struct str path_of(struct str target)
 	return str_cut(target, str_find(target, '?'));
 }
 
-/* An inbox compares the stored path with that of a redelivery. `at` is NULL without memory. */
-static struct str recorded_path(const struct request *request)
+static struct str digest_of(struct str path, struct arena *mem)
 {
-	struct str path = path_of(request->input.target), masked;
+	struct fingerprint_error unused;
+
+	(void)path_normalise(path, mem, &path, &unused);
+	return arena_printf(mem, PATH_MASK "%016llx", (unsigned long long)hash_to_int(path));
+}
+
+struct str secret_path_recorded(const struct request *request)
+{
+	const struct policy *policy = &request->policy;
+	struct str path = path_of(request->input.target), masked, digest;
+	const struct action *action =
+		policy->action ? policy->action : secret_path_action(policy->settings, path);
 	struct masked_path room;
 
-	if (policy_is_inbox(&request->policy))
+	masked = mask_route(action, path, STR(PATH_MASK), &room);
+	if (masked.at == path.at)
 		return path;
-	masked = mask_route(request->policy.action, path, STR(PATH_MASK), &room);
-	return masked.at == path.at ? path : arena_str(request->mem, masked);
+	if (policy->action && !policy_is_inbox(policy))
+		return arena_str(request->mem, masked);
+	digest = digest_of(path, request->mem);
+	return digest.at ? arena_str(request->mem, mask_route(action, path, digest, &room))
+			 : digest;
+}
+
+bool secret_path_matches(const struct request *request, struct str stored)
+{
+	struct str path = path_of(request->input.target), digest;
+
+	if (!str_contains(stored, STR(PATH_MASK)))
+		return str_equal(stored, path);
+	digest = digest_of(path, request->mem);
+	return digest.at && str_contains(stored, digest);
 }
 
 /* These steps record the path, and the others match it. */
@@ -29,17 +54,17 @@ void secret_path_before_step(struct request *request)
 	enum step step = request->step;
 	struct str path;
 
-	if (!request->policy.action || !request->policy.action->route.parameter_count)
+	if (request->policy.action && !request->policy.action->route.parameter_count)
 		return;
 	path = step == STEP_SETTLE || step == STEP_ANSWER || step == STEP_FINISH
-		       ? recorded_path(request)
+		       ? secret_path_recorded(request)
 		       : path_of(request->input.target);
 	request->input.parts.path = path.at ? path : STR(PATH_MASK);
 }
 
 int secret_path_before_claim(struct request *request)
 {
-	struct str path = recorded_path(request);
+	struct str path = secret_path_recorded(request);
 
 	if (!path.at)
 		return FAIL_MEMORY;

@@ -15,6 +15,15 @@ struct request;
 void secret_path_before_step(struct request *request);
 int secret_path_before_claim(struct request *request);
 
+/*
+ * The path to store, in the request's memory; `at` is NULL without memory. For an inbox or an
+ * undeclared write, the mask is followed by a digest of the path, which the store encrypts.
+ */
+struct str secret_path_recorded(const struct request *request);
+
+/* Is it the request's path, or does it have that path's digest? */
+bool secret_path_matches(const struct request *request, struct str stored);
+
 /* As path_mask_log(), for a target. Without an action, any route that has its path counts. */
 void secret_path_log(struct log_line *line, const struct policy *policy, struct str target);
 

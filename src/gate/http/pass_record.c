@@ -2,13 +2,12 @@
 #include "gate/http/pass_record.h"
 
 #include "base/err.h"
-#include "core/path_mask.h"
-#include "core/rules/mask.h"
 #include "core/text.h"
 #include "gate/caller/header_check.h"
 #include "gate/caller/random_key.h"
 #include "gate/caller/tenant.h"
 #include "gate/flow/request.h"
+#include "gate/flow/secret_path.h"
 #include "gate/headers.h"
 #include "gate/http/trace.h"
 #include "gate/operations.h"
@@ -190,7 +189,6 @@ void pass_record_begin(struct pass_record *record)
 	struct request *request = &record->request;
 	struct exchange *exchange = request->owner;
 	const struct action *action = request->policy.action;
-	struct masked_path room;
 	struct recorded_write write;
 	bool has_begun = record->has_begun;
 
@@ -201,7 +199,7 @@ void pass_record_begin(struct pass_record *record)
 		.policy = &request->policy,
 		.caller = &request->input.caller,
 		.method = request->input.method,
-		.path = mask_route(action, request->input.parts.path, STR(PATH_MASK), &room),
+		.path = secret_path_recorded(request),
 		.header_digests = request->headers.digests,
 		.attempt.task = request_header(request, STR("Counterfoil-Task")),
 		.attempt.step = request_header(request, STR("Counterfoil-Step")),
@@ -209,6 +207,8 @@ void pass_record_begin(struct pass_record *record)
 		.attempt.trace = trace_id_of(&exchange->request),
 		.run = interception_of(exchange),
 	};
+	if (!write.path.at)
+		return;
 	if (write.run)
 		add_run(request, &write);
 	if (exchange->job.task.len)

@@ -7,6 +7,7 @@
 #include "gate/upstream/ask.h"
 
 #include "core/graphql_mutation.h"
+#include "core/rules/mask.h"
 #include "core/rules/reshape.h"
 #include "gate/gate.h"
 #include "gate/upstream/ask_command.h"
@@ -514,7 +515,8 @@ void ask_settlement(const struct ask *ask, struct str account, struct store_comm
 
 	command->move.answer = ask->answer;
 	command->operation.reference = facts->reference;
-	command->operation.resource = facts->resource;
+	command->operation.resource =
+		mask_route_in_url(policy->action, ask->request.target, facts->resource, ask->mem);
 	if (!response_shows_failure(facts) && facts->budget_id.len)
 		budget_hash(account, upstream_realm(policy_upstream(policy)), facts->budget_id,
 			    &command->move.opens);

@@ -8,6 +8,7 @@
 
 #include "config/mcp.h"
 #include "core/fingerprint/coding.h"
+#include "core/rules/mask.h"
 #include "gate/upstream/correctable.h"
 #include "gate/upstream/default_reference.h"
 #include "gate/upstream/marking.h"
@@ -399,7 +400,8 @@ void forward_settlement(struct forward *forward, struct str account, struct stor
 	command->move.plain_retention_ms = policy->plain_retention_ms;
 	command->operation.id = forward->id;
 	command->operation.reference = forward->facts.reference;
-	command->operation.resource = forward->facts.resource;
+	command->operation.resource = mask_route_in_url(policy->action, forward->target,
+							forward->facts.resource, forward->mem);
 	command->operation.refusal = forward->refusal;
 	command->operation.job.state = forward->facts.job_state;
 	if (forward->event != EVENT_NOT_SENT) /* that is no end; its try says why */

@@ -339,6 +339,13 @@ struct vault_place probe_place(int64_t op);
 struct vault_place shown_place(int64_t op);
 struct vault_place document_place(const struct store_document *document);
 
+/* path_secrets.c. Each replaces a text that has a secret with a copy in `mem`. 0, FAIL_MEMORY. */
+int ledger_encrypt_path(struct ledger *ledger, struct arena *mem, struct str *path);
+int ledger_decrypt_path(struct ledger *ledger, struct arena *mem, struct str *path);
+int ledger_decrypt_paths(struct ledger *ledger, struct arena *mem, struct store_operation *record);
+/* As rows->operation_put(), for a record whose paths are decrypted. */
+int ledger_put_operation(struct ledger *ledger, const struct store_operation *record);
+
 /* ledger_document.c */
 int ledger_put_document(struct ledger *ledger, const struct store_document *document);
 int ledger_keep(struct ledger *ledger, struct store_command *command);

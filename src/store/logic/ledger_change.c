@@ -37,6 +37,8 @@ static int read_running(struct ledger *ledger, const struct store_command *comma
 	if (!given->token.len || command->move.event == EVENT_LOST_SIGHT ||
 	    !ledger->rows->operation_recall(ledger, &given->id, record))
 		r = ledger->rows->operation_get(ledger, id_op(&given->id), mem, record);
+	if (r == 0)
+		r = ledger_decrypt_paths(ledger, mem, record);
 	if (r != 0)
 		return r == FAIL_MEMORY ? fail(FAIL_UNPLANNED) : r;
 	if (id_random(&record->id) != id_random(&given->id) ||
@@ -83,7 +85,7 @@ static int settle_row(struct ledger *ledger, struct store_command *command,
 	command->makes_due = record->due_ms && record->due_ms != INT64_MAX;
 	record->first_created =
 		command->attempt_number == 1 && command->attempt.outcome == OUTCOME_CREATED;
-	r = ledger->rows->operation_put(ledger, record);
+	r = ledger_put_operation(ledger, record);
 	if (r == 0)
 		r = write_answer(ledger, step.op, &command->move.answer);
 	if (r == 0 && !record->first_created)
@@ -178,18 +180,32 @@ static int judge_resending(struct ledger *ledger, struct store_command *command,
 	return r < 0 ? r : STORE_LOCKED;
 }
 
+/* `path` is the record's, in one of its stored forms. */
+static int find_on_path(struct ledger *ledger, const struct store_command *command,
+			struct store_operation record, struct str path, bool fails)
+{
+	struct str reference = command->operation.reference;
+	int r = ledger->rows->find_reference(ledger, &record, reference, fails ? STR("") : path);
+
+	record.path = path;
+	if (r == STORE_ABSENT && command->move.checks_all_accounts && reference.len)
+		r = ledger->rows->find_result(ledger, &record, reference);
+	return r;
+}
+
 /* 0; STORE_REUSED: what a probe found may belong to another operation of the account and action. */
 static int check_reference(struct ledger *ledger, const struct store_command *command,
 			   const struct store_operation *record)
 {
 	bool fails = command->move.event == EVENT_FOUND_FAILED ||
 		     command->move.event == EVENT_JOB_CANCELLED;
-	struct str reference = command->operation.reference;
-	int r = ledger->rows->find_reference(ledger, record, reference,
-					     fails ? STR("") : record->path);
+	struct str reference = command->operation.reference, encrypted = record->path;
+	int r = ledger_encrypt_path(ledger, command->mem, &encrypted);
 
-	if (r == STORE_ABSENT && command->move.checks_all_accounts && reference.len)
-		r = ledger->rows->find_result(ledger, record, reference);
+	if (r == 0)
+		r = find_on_path(ledger, command, *record, encrypted, fails);
+	if (r == STORE_ABSENT && encrypted.at != record->path.at) /* as release 0.11.0 stored it */
+		r = find_on_path(ledger, command, *record, record->path, fails);
 	if (r == STORE_ABSENT && fails)
 		r = ledger->rows->find_failure(ledger, record, reference);
 	if (r == 0)
@@ -293,7 +309,7 @@ static int amend(struct ledger *ledger, struct store_command *command,
 	}
 	if (command->move.answer.status)
 		record->decided_by = command->operation.decided_by;
-	r = ledger->rows->operation_put(ledger, record);
+	r = ledger_put_operation(ledger, record);
 	if (r == 0)
 		r = write_answer(ledger, step.op, &command->move.answer);
 	if (r == 0 && !had_reference && rule->flags & RULE_OPENS)
@@ -315,7 +331,7 @@ static int replace_response(struct ledger *ledger, struct store_command *command
 	ledger->engine.uncached_until_ms = env_monotonic_ms(ledger->env) + REPLAY_CACHE_AGE_MS;
 	record->reference = command->operation.reference;
 	record->decided_by = command->operation.decided_by;
-	r = ledger->rows->operation_put(ledger, record);
+	r = ledger_put_operation(ledger, record);
 	if (r == 0)
 		r = write_answer(ledger, id_op(&record->id), &command->move.answer);
 	if (r == 0 && rule->flags & RULE_OPENS)
@@ -428,7 +444,7 @@ int ledger_record_attempt(struct ledger *ledger, struct store_operation *record,
 
 int ledger_update(struct ledger *ledger, const struct store_operation *record)
 {
-	int r = ledger->rows->operation_put(ledger, record);
+	int r = ledger_put_operation(ledger, record);
 
 	if (r == 0 && !record_keeps_response(record))
 		r = ledger->rows->remove(ledger, ROW_ANSWER, id_op(&record->id));

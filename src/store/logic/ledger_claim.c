@@ -230,11 +230,20 @@ static void start(struct ledger *ledger, struct store_command *command,
 	command->makes_due = record->due_ms && !plan->must_wait;
 }
 
+static int insert_row(struct ledger *ledger, struct store_operation row, struct arena *mem)
+{
+	struct stored_text summary = {STR("")};
+	int r = ledger_encrypt_path(ledger, mem, &row.path);
+
+	if (r == 0 && row.summary.len)
+		r = ledger_seal_text(ledger, summary_place(id_op(&row.id)), row.summary, &summary);
+	return r == 0 ? ledger->rows->operation_insert(ledger, &row, summary) : r;
+}
+
 static int claim_new(struct ledger *ledger, struct store_command *command, int64_t now_ms)
 {
 	struct store_operation *record;
 	struct ledger_plan plan = {0};
-	struct stored_text summary = {0};
 	bool is_repeated;
 	int r;
 
@@ -260,11 +269,8 @@ static int claim_new(struct ledger *ledger, struct store_command *command, int64
 	r = key_sharing_apply(command, record);
 	if (r == 0)
 		r = forwarded_keys_apply(ledger, command, record);
-	if (r == 0 && record->summary.len)
-		r = ledger_seal_text(ledger, summary_place(id_op(&record->id)), record->summary,
-				     &summary);
 	if (r == 0)
-		r = ledger->rows->operation_insert(ledger, record, summary);
+		r = insert_row(ledger, *record, command->mem);
 	for (size_t i = 0; r == 0 && i < command->claim.term_count; i++)
 		r = ledger->rows->term_insert(ledger, id_op(&record->id), command->claim.terms[i]);
 	if (r == 0 && claim_has_rule(command))

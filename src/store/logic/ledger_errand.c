@@ -41,13 +41,19 @@ int ledger_put_request(struct ledger *ledger, int64_t op, const struct store_req
 	const struct str texts[] = {request->target, request->headers, request->body,
 				    request->lookup};
 	struct store_request row = *request;
-	int r = 0;
+	struct arena mem;
+	int r;
 
-	if (ledger->vault) {
+	arena_init(&mem, INT32_MAX);
+	r = ledger_encrypt_path(ledger, &mem, &row.key_place); /* it has the upstream's URL */
+	if (r == 0 && ledger->vault) {
 		row.target = row.headers = row.lookup = STR("");
 		r = ledger_seal(ledger, place_of(op), texts, 4, &row.body);
 	}
-	return r < 0 ? r : ledger->rows->request_put(ledger, op, &row, ledger->vault != NULL);
+	if (r == 0)
+		r = ledger->rows->request_put(ledger, op, &row, ledger->vault != NULL);
+	arena_fini(&mem);
+	return r;
 }
 
 static int read_sealed(struct ledger *ledger, int64_t op, struct str sealed, struct arena *mem,
@@ -83,7 +89,8 @@ int ledger_read_request(struct ledger *ledger, int64_t op, struct arena *mem,
 	*out_request = (struct store_request){0};
 	if (r != 0)
 		return r < 0 ? r : 0;
-	if (!copy(mem, &row.method) || !copy(mem, &row.key_place))
+	if (!copy(mem, &row.method) || !copy(mem, &row.key_place) ||
+	    ledger_decrypt_path(ledger, mem, &row.key_place) != 0)
 		return FAIL_MEMORY;
 	if (is_sealed)
 		r = read_sealed(ledger, op, row.body, mem, &row);

@@ -68,6 +68,8 @@ int ledger_read(struct ledger *ledger, int64_t op, struct arena *mem,
 	struct ledger_rule rule;
 	int r = ledger->rows->operation_get(ledger, op, mem, &row);
 
+	if (r == 0)
+		r = ledger_decrypt_paths(ledger, mem, &row);
 	if (r != 0)
 		return r;
 	row.was_uncertain = row.was_uncertain || row.state == STATE_UNKNOWN;
@@ -217,6 +219,8 @@ int ledger_list_response(struct ledger *ledger, struct store_command *command,
 
 	if (r != 0) /* a damaged response is logged, and hides no other */
 		row->answer = (struct store_answer){0};
+	if (ledger_decrypt_paths(ledger, command->mem, row) != 0)
+		return FAIL_MEMORY;
 	command->list.found[command->list.found_count++] = *row;
 	return r == FAIL_MEMORY ? r : 0;
 }

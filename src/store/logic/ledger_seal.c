@@ -3,8 +3,8 @@
  *
  * Several texts of one row are sealed as one: their lengths, four bytes each, and then the texts.
  * The row's key is part of the seal, so that a row that was moved or copied over another is not
- * believed. What is looked for stays in clear: accounts, tokens, paths, names, times, and what the
- * service calls an effect.
+ * believed. What is looked for stays in clear: accounts, tokens, names, times, what the service
+ * calls an effect, and paths without their secrets (path_secrets.c).
  */
 #include "store/logic/ledger.h"
 

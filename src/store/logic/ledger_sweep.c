@@ -24,7 +24,7 @@ static int interrupt(struct ledger *ledger, struct store_operation *record)
 	record->due_ms = rule.probe.bytes.len || rule.flags & RULE_REQUEST ? ledger->now_ms : 0;
 	ledger->counts[STATE_RUNNING]--;
 	ledger->counts[record->state]++;
-	r = ledger->rows->operation_put(ledger, record);
+	r = ledger_put_operation(ledger, record);
 	if (r == 0)
 		r = ledger->rows->attempt_end(ledger, op, 0, OUTCOME_UNKNOWN);
 	if (r == 0)
@@ -41,6 +41,8 @@ int ledger_sweep_one(struct ledger *ledger, int64_t op)
 
 	arena_init(&mem, INT32_MAX);
 	r = ledger->rows->operation_get(ledger, op, &mem, &record);
+	if (r == 0)
+		r = ledger_decrypt_paths(ledger, &mem, &record);
 	if (r == 0 && record.state == STATE_RUNNING && !record.job.accepted_ms)
 		r = interrupt(ledger, &record);
 	else if (r == 0 && record.due_ms > ledger->now_ms && record.due_ms != INT64_MAX)

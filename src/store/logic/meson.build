@@ -39,6 +39,7 @@ sources += files(
   'ledger_seal.c',
   'ledger_shared_key.c',
   'ledger_sweep.c',
+  'path_secrets.c',
   'pending/caps.c',
   'pending/reported.c',
   'pending/unfinished.c',

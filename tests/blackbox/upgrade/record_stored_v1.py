@@ -238,8 +238,8 @@ def record(home: pathlib.Path, name: str, recording: Recording, archive: tarfile
         archive.add(site.data / member, f'{name}/{member}', filter=without_owner)
 
 
-def record_all(recordings: dict[str, Recording], file: pathlib.Path) -> None:
-    assert ' 0.10.0' in command('--version').stdout
+def record_all(recordings: dict[str, Recording], file: pathlib.Path, release: str = '0.10.0') -> None:
+    assert f' {release}' in command('--version').stdout
     with tarfile.open(file, 'w:xz', preset=9) as archive:
         for name, recording in recordings.items():
             with tempfile.TemporaryDirectory() as home:

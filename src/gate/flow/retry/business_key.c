@@ -14,6 +14,7 @@
 #include "gate/flow/declared/enclosing_call.h"
 #include "gate/flow/declared/promise.h"
 #include "gate/flow/recognise.h"
+#include "gate/flow/secret_path.h"
 #include "gate/project.h"
 #include "store/blocking.h"
 #include "store/logic/rules.h"
@@ -302,7 +303,7 @@ static bool is_of_action(const struct request *request, const struct store_opera
 {
 	return operation_action(request->policy.settings, write) == request->policy.action ||
 	       (str_equal(write->method, request->input.method) &&
-		str_equal(write->path, request->input.parts.path) &&
+		secret_path_matches(request, write->path) &&
 		str_equal(upstream_plain_name(write->upstream),
 			  policy_upstream(&request->policy)->name) &&
 		!request->declared->payload.operations.kind);
