@@ -34,9 +34,10 @@ bool concealment_is_due(const struct settings *settings, struct vault *vault,
 /* Release 0.11.0 stored no trace of a signature, which may have been an anonymous write's login. */
 bool concealment_needs_request(const struct settings *settings, const struct store_operation *write)
 {
+	unsigned flags = header_digests_flags(write->header_digests);
 	struct masked_path room;
 
-	if (!(header_digests_flags(write->header_digests) & HEADERS_SIGNATURES) &&
+	if (flags & HEADERS_SECTIONS && !(flags & HEADERS_SIGNATURES) &&
 	    str_equal(write->account, STR(ACCOUNT_ANONYMOUS)))
 		return true;
 	return !str_equal(write->method, STR(TOOL_CALL_METHOD)) &&

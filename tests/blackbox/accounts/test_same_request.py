@@ -92,7 +92,8 @@ def test_invented_names_never_leak_repeat_or_fake_a_write(gate, upstream, path, 
         def alice():
             return {**base, **carry('alice'), **attempt_headers(rng)}
 
-        first = gate.post(path, key, headers=alice(), json=body)
+        first = gate.post(path, key, headers=(sent := alice()), json=body)
+        signature = {name: value for name, value in sent.items() if name.endswith('-Signature')}
         assert first.outcome == 'created'
         by_id, by_key = f'{STATUS}/{first.operation}', f'{STATUS}?token={key}'
         for _ in range(2):      # the second replay comes from the cache
@@ -115,7 +116,8 @@ def test_invented_names_never_leak_repeat_or_fake_a_write(gate, upstream, path, 
 
         assert gate.post(path, f'own-{key}', headers=alice(), json=body).outcome == 'reused'
         assert gate.get(by_key, headers=alice()).json()['operations'][0]['id'] == first.operation
-        assert gate.get(f'{by_id}/response', headers=alice()).body == first.body
+        assert gate.get(f'{by_id}/response', headers=alice() | signature).body == first.body
+        assert (gate.get(f'{by_id}/response', headers=alice()).slug == 'response-withheld') == bool(signature)
         assert gate.get(f'{by_id}/response', headers=base).status in (403, 409)
         assert not base or first.operation.encode() in gate.get(STATUS, headers=alice()).body
         assert upstream.effects(path) == n + 1

@@ -138,7 +138,7 @@ def test_a_parameter_that_an_earlier_release_showed_is_masked(gateway, start_gat
     gateway.terminate()
     assert gateway.wait_exit() == 0
     with contextlib.closing(sqlite3.connect(gateway.data / 'counterfoil.db')) as db, db:
-        assert db.execute('SELECT CAST(path AS TEXT) FROM operation').fetchall() == [(path,)]
+        db.execute('UPDATE operation SET path = ?', [path])  # it stored the path in clear
         db.execute('UPDATE operation SET origin_flags = origin_flags | 512')  # it marked the second segment as an ID
     actions = {'refund': {'route': 'POST /orders/{order}/refunds', 'unique': {'by': ['order']}}}
     gateway = start_gate(config=config(upstream, actions=actions), data=gateway.data)
