@@ -130,6 +130,7 @@ void request_marker_write(const struct rule_marker *rule, struct str value, stru
 	json_put_integer(&json, "length", rule->length);
 	json_put_integer(&json, "max_length", rule->max_length);
 	json_put_integer(&json, "create", rule->creates);
+	json_put_integer(&json, "before_trailers", 1);
 	json_close_object(&json);
 }
 
@@ -164,6 +165,7 @@ bool request_marker_read(struct str stored, const struct operation_id *id, struc
 	};
 	marker.value = json_member_str(object, "adopted");
 	marker.is_adopted = marker.value.len && !read_number(object, "task");
+	marker.ignores_trailers = !read_number(object, "before_trailers");
 	if (!marker.value.len)
 		marker.value = request_marker_value(&marker.rule, id, mem);
 	if (!marker.value.len || !marker.rule.at.len)

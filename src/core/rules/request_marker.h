@@ -23,7 +23,8 @@ enum {
 struct request_marker {
 	struct rule_marker rule;
 	struct str value;
-	bool is_adopted; /* the client chose the value, and the request is not edited */
+	bool is_adopted;       /* the client chose the value, and the request is not edited */
+	bool ignores_trailers; /* a release up to 0.11.0 stored it, and appended it to any text */
 };
 
 /* A request as it would be forwarded. */
@@ -46,6 +47,12 @@ struct marker_result request_marker_insert(const struct request_marker *marker,
 
 /* Why a client would notice the rule's `append` after `text`, as a clause; else NULL. */
 const char *request_marker_text_obstacle(const struct rule_marker *rule, struct str text);
+
+/*
+ * Where the paragraph before the text's closing Git trailers ends; 0 if it has only those. The
+ * text's length if it has none, or if a marker there would show.
+ */
+size_t request_marker_text_trailers(struct str text);
 
 /* Whether `text` is one line that starts like a command in vendor_facts/bots.txt. */
 bool request_marker_text_is_for_bot(struct str text);

@@ -12,6 +12,7 @@
 #include "core/fingerprint/media_type.h"
 #include "core/query.h"
 #include "core/rules/hidden_marker.h"
+#include "core/rules/inquiry.h"
 #include "core/rules/json_edit.h"
 #include "core/rules/signed_request.h"
 #include "core/text.h"
@@ -39,6 +40,7 @@ struct edit {
 	struct str value;
 	struct str constant; /* the JSON text of a default being written; else empty */
 	bool has_title;	     /* so the text is a description, not a comment */
+	bool ignores_trailers;
 	struct arena *mem;
 	struct marker_result result;
 };
@@ -89,6 +91,20 @@ static struct str filled_template(struct edit *edit)
 	return checked(edit, request_marker_fill(text, edit->value, edit->mem));
 }
 
+/* A description may become a commit's message, and Git reads trailers only in its last paragraph.
+ */
+static struct str place_suffix(struct edit *edit, struct str old, struct str suffix)
+{
+	const struct str gap = STR("\n\n");
+	size_t at = edit->has_title && !edit->ignores_trailers && str_starts_with(suffix, gap)
+			    ? request_marker_text_trailers(old)
+			    : old.len;
+
+	if (!at && old.len)
+		return join(edit, str_from_index(suffix, gap.len), gap, old);
+	return join(edit, str_cut(old, at), suffix, str_from_index(old, at));
+}
+
 static struct str append_text(struct edit *edit, const struct json_slot *slot)
 {
 	struct str old = json_slot_is_free(slot) ? STR("") : slot->value->string, suffix, quoted;
@@ -111,11 +127,11 @@ static struct str append_text(struct edit *edit, const struct json_slot *slot)
 	if (exceeds(edit, old.len + suffix.len))
 		return give_up(edit, too_long);
 	quoted = json_quote(suffix, edit->mem);
-	edit->result.text = join(edit, old, suffix, STR(""));
+	edit->result.text = place_suffix(edit, old, suffix);
 	if (!suffix.at || !quoted.at || !edit->result.text.at)
 		return give_up(edit, no_memory);
-	if (json_slot_is_free(slot))
-		return json_slot_fill(slot, quoted, edit->mem);
+	if (json_slot_is_free(slot) || !str_starts_with(edit->result.text, old))
+		return json_slot_fill(slot, json_quote(edit->result.text, edit->mem), edit->mem);
 	return json_slot_extend(slot, str_of(quoted.at + 1, quoted.len - 2), edit->mem);
 }
 
@@ -399,12 +415,15 @@ static void check_form(struct edit *edit, struct str form, int place)
 
 static void check_json(struct edit *edit, struct str text)
 {
+	struct str parent = edit->rule->at;
 	struct json_slot slot;
 
 	if (!json_slot_find(text, STR(""), edit->mem, &slot) || slot.value->type < JSON_ARRAY) {
 		give_up(edit, "its body is not a valid JSON object or list");
 		return;
 	}
+	parent = str_cut(parent, parent.len - inquiry_last_step(parent).len - 1);
+	edit->has_title |= json_member(json_at(slot.value, parent), STR("title")) != NULL;
 	for (size_t i = 0; slot.value->type == JSON_OBJECT && i < slot.value->object.count; i++)
 		check_name(edit, slot.value->object.members[i].name, MARKER_IN_BODY);
 }
@@ -459,7 +478,10 @@ static void mark_target(struct edit *edit, struct str target)
 struct marker_result request_marker_insert(const struct request_marker *marker,
 					   const struct marker_request *request, struct arena *mem)
 {
-	struct edit edit = {.rule = &marker->rule, .value = marker->value, .mem = mem};
+	struct edit edit = {.rule = &marker->rule,
+			    .value = marker->value,
+			    .ignores_trailers = marker->ignores_trailers,
+			    .mem = mem};
 	struct str coding = text_header_value(request->headers, STR("Content-Encoding"));
 	struct str target = request->target, body;
 	enum body_kind kind;

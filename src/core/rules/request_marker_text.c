@@ -6,6 +6,7 @@
 #include "json/scan.h"
 
 enum { FENCE_MIN = 3, INDENT_MAX = 3 }; /* CommonMark § 4.5 */
+enum { TRAILERS_MAX = 4096 }; /* even if all is escaped, marker_filter.h finds a marker before it */
 
 static bool is_blank(struct str line)
 {
@@ -107,6 +108,53 @@ static bool ends_in_code(struct str text)
 			open = STR("");
 	}
 	return open.len && !indent;
+}
+
+/* Git's rule (git-interpret-trailers): only trailers, or a quarter with one of Git's own. */
+static bool is_trailer_block(struct str block)
+{
+	size_t trailers = 0, others = 0;
+	bool has_own = false, is_trailer = false;
+	struct str line;
+
+	while (str_split(&block, '\n', &line)) {
+		struct str name = str_trim(str_cut(line, str_find(line, ':')));
+		bool is_own = str_starts_with(line, STR("Signed-off-by: ")) ||
+			      str_starts_with(line, STR("(cherry picked from commit "));
+
+		if (str_starts_with(line, STR("#")) || (is_trailer && str_span(line, " \t")))
+			continue;
+		is_trailer = is_own || (name.len && name.at == line.at &&
+					str_contains(line, STR(":")) && str_is_word(name, "-"));
+		has_own |= is_own;
+		trailers += is_trailer;
+		others += !is_trailer;
+	}
+	return trailers && (!others || (has_own && 3 * trailers >= others));
+}
+
+size_t request_marker_text_trailers(struct str text)
+{
+	struct str rest = text, line, block = STR("");
+	size_t start = 0, end = 0; /* where the last two paragraphs end */
+	bool follows_blank = true;
+
+	while (str_split(&rest, '\n', &line)) {
+		if (!is_blank(line)) {
+			if (follows_blank) {
+				start = end;
+				block.at = line.at;
+			}
+			end = (size_t)(line.at - text.at) + line.len -
+			      str_ends_with(line, STR("\r"));
+			block.len = (size_t)(text.at + end - block.at);
+		}
+		follows_blank = is_blank(line);
+	}
+	if (text.len - start > TRAILERS_MAX || !is_trailer_block(block) ||
+	    str_contains(block, STR("-->")) || ends_in_code(str_cut(text, start)))
+		return text.len;
+	return start;
 }
 
 const char *request_marker_text_obstacle(const struct rule_marker *rule, struct str text)

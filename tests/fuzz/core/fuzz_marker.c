@@ -14,6 +14,7 @@ enum { INPUT_MAX = 1 << 14 };
 
 static const char *const rules[] = {
 	"{\"at\":\"/body\",\"append\":\"\\n<!-- {marker} -->\",\"create\":1,\"max_length\":200}",
+	"{\"at\":\"/body\",\"append\":\"\\n\\n<!-- {marker} -->\",\"before_trailers\":1}",
 	"{\"at\":\"/a/0/id\",\"set\":{\"id\":\"{marker}\"},\"nested\":1}",
 	"{\"at\":\"/labels\",\"add\":\"x-{marker}\",\"create\":1}",
 	"{\"at\":\"/a/b/id\",\"nested\":1,\"create\":1,\"defaults\":{\"/a/type\":\"counterfoil\"}}",
