@@ -18,7 +18,7 @@ reads:
   - POST /api/v1/markup
 
 # Gitea has no idempotency keys, so each write gets a hidden HTML comment that a scan looks for.
-# All lists but that of reviews can prove absence. From the source at https://github.com/go-gitea/gitea:
+# All lists but those of reviews can prove absence. From the source at https://github.com/go-gitea/gitea:
 # - Without a keyword, the issue list comes from the database and not from the search index
 #   (modules/indexer/issues/indexer.go). It is sorted by creation time and ID, newest first, and
 #   `since` filters by the last update (models/issues/issue_search.go).
@@ -140,6 +140,18 @@ actions:
     <<: *review
     route: POST /api/v1/repos/{owner}/{repo}/pulls/{number}/reviews/{id}
     summary: "Submit a review of {owner}/{repo}#{number}"
+
+  # The list omits a reply in a pending review (routers/api/v1/repo/pull_review.go).
+  review_comments.reply:
+    <<: *review
+    route: POST /api/v1/repos/{owner}/{repo}/pulls/{number}/comments/{id}/replies
+    summary: "Reply to a review comment on {owner}/{repo}#{number}"
+    probe:
+      get: "/api/v1/repos/{owner}/{repo}/pulls/{number}/comments?since={since}"
+      found: {status: 200, as: 201}
+      scan: {<<: *pages, created: /created_at, order: oldest_first}
+      every: 1s
+      settle: 2s
 
   releases.create:
     route: POST /api/v1/repos/{owner}/{repo}/releases

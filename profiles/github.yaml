@@ -35,6 +35,7 @@ reads:
   - POST /markdown
   - POST /markdown/raw
   - POST /repos/{owner}/{repo}/releases/generate-notes
+  - POST /repositories/{repository}/releases/generate-notes
   # An access token must never be stored or replayed.
   - POST /app/installations/{installation}/access_tokens
 
@@ -51,6 +52,9 @@ x-titled: &titled
 # A comment in Markdown is not rendered. Near the length limit, the text is left alone.
 x-marker: &marker {at: /body, append: "\n\n<!-- counterfoil:{marker} -->", max_length: 65535}
 x-scan: &scan {items: response, marker: /body, created: /created_at, paging: link}
+
+# The redirected request has the idempotency key of the one that got the redirect.
+x-redirected: &redirected {header: Idempotency-Key, scope: action}
 
 x-mutation: &mutation
   route: POST /graphql
@@ -84,29 +88,29 @@ x-sibling-nodes: &sibling_nodes
   more: /data/node/pullRequest/list/pageInfo/hasNextPage
 
 actions:
-  issues.create:
+  issues.create: &issue
     <<: *titled
     route: POST /repos/{owner}/{repo}/issues
     summary: "Open issue {title} in {owner}/{repo}"
     marker: {<<: *marker, create: true, null_if_empty: true}
-    probe:
+    probe: &issues
       get: "/repos/{owner}/{repo}/issues?state=all&sort=created&direction=desc&per_page=100&since={since}"
       found: {status: 200, as: 201}
       settle: 2s
       scan: {<<: *scan, order: newest_first}
 
-  comments.create:
+  comments.create: &comment
     <<: *write
     route: POST /repos/{owner}/{repo}/issues/{number}/comments
     summary: "Comment on {owner}/{repo}#{number}"
     marker: *marker
-    probe:
+    probe: &comments
       get: "/repos/{owner}/{repo}/issues/{number}/comments?per_page=100&since={since}"
       found: {status: 200, as: 201}
       settle: 2s
       scan: {<<: *scan, order: oldest_first}
 
-  pulls.create:
+  pulls.create: &pull
     <<: *titled
     route: POST /repos/{owner}/{repo}/pulls
     summary: "Open pull request {title} in {owner}/{repo}"
@@ -114,7 +118,7 @@ actions:
     # No `create`: a pull request made from an issue takes the issue's body.
     marker: *marker
     # The list omits some fields of the usual response, such as mergeable.
-    probe:
+    probe: &pulls
       get: "/repos/{owner}/{repo}/pulls?state=all&sort=created&direction=desc&per_page=30"
       found: {status: 200, as: 201}
       settle: 2s
@@ -128,7 +132,7 @@ actions:
     route: POST /repos/{owner}/{repo}/pulls/{number}/reviews
     summary: "Review {owner}/{repo}#{number}"
     marker: *marker
-    probe:
+    probe: &reviews
       get: "/repos/{owner}/{repo}/pulls/{number}/reviews?per_page=100"
       found: {status: 200, as: 200}
       settle: 2s
@@ -144,7 +148,7 @@ actions:
     route: POST /repos/{owner}/{repo}/pulls/{number}/comments
     summary: "Comment on the changes of {owner}/{repo}#{number}"
     marker: *marker
-    probe:
+    probe: &review_comments
       get: "/repos/{owner}/{repo}/pulls/{number}/comments?sort=created&direction=asc&per_page=100&since={since}"
       found: {status: 200, as: 201}
       settle: 2s
@@ -155,7 +159,7 @@ actions:
     route: POST /repos/{owner}/{repo}/pulls/{number}/comments/{id}/replies
     summary: "Reply to a review comment on {owner}/{repo}#{number}"
 
-  releases.create:
+  releases.create: &release
     <<: *write
     route: POST /repos/{owner}/{repo}/releases
     summary: "Release {tag_name} of {owner}/{repo}"
@@ -165,13 +169,79 @@ actions:
     marker: {<<: *marker, max_length: 125000}
     # Only the list has drafts, and its created_at is the commit's date [1]. With `oldest_first`, the
     # first release that has the marker and the tag ends the scan.
-    probe:
+    probe: &releases
       get: "/repos/{owner}/{repo}/releases?per_page=30"
       found: {status: 200, as: 201}
       settle: 2s
       scan: {<<: *undated, same: [/tag_name]}
 
-  # The same writes through GraphQL [2], as gh [3] and the MCP server [4] make them.
+  # A write to the old name of a renamed or transferred repository is redirected to these paths.
+  issues.create_by_id:
+    <<: *issue
+    token: *redirected
+    route: POST /repositories/{repository}/issues
+    summary: "Open issue {title} in repository {repository}"
+    probe:
+      <<: *issues
+      get: "/repositories/{repository}/issues?state=all&sort=created&direction=desc&per_page=100&since={since}"
+
+  comments.create_by_id:
+    <<: *comment
+    token: *redirected
+    route: POST /repositories/{repository}/issues/{number}/comments
+    summary: "Comment on #{number} in repository {repository}"
+    probe:
+      <<: *comments
+      get: "/repositories/{repository}/issues/{number}/comments?per_page=100&since={since}"
+
+  pulls.create_by_id:
+    <<: *pull
+    token: *redirected
+    route: POST /repositories/{repository}/pulls
+    summary: "Open pull request {title} in repository {repository}"
+    probe:
+      <<: *pulls
+      get: "/repositories/{repository}/pulls?state=all&sort=created&direction=desc&per_page=30"
+
+  reviews.create_by_id: &review_by_id
+    <<: *review
+    token: *redirected
+    route: POST /repositories/{repository}/pulls/{number}/reviews
+    summary: "Review #{number} in repository {repository}"
+    probe:
+      <<: *reviews
+      get: "/repositories/{repository}/pulls/{number}/reviews?per_page=100"
+
+  reviews.submit_by_id:
+    <<: *review_by_id
+    route: POST /repositories/{repository}/pulls/{number}/reviews/{id}/events
+    summary: "Submit a review of #{number} in repository {repository}"
+
+  review_comments.create_by_id: &review_comment_by_id
+    <<: *review_comment
+    token: *redirected
+    route: POST /repositories/{repository}/pulls/{number}/comments
+    summary: "Comment on the changes of #{number} in repository {repository}"
+    probe:
+      <<: *review_comments
+      get: "/repositories/{repository}/pulls/{number}/comments?sort=created&direction=asc&per_page=100&since={since}"
+
+  review_comments.reply_by_id:
+    <<: *review_comment_by_id
+    route: POST /repositories/{repository}/pulls/{number}/comments/{id}/replies
+    summary: "Reply to a review comment on #{number} in repository {repository}"
+
+  releases.create_by_id:
+    <<: *release
+    token: *redirected
+    route: POST /repositories/{repository}/releases
+    summary: "Release {tag_name} of repository {repository}"
+    probe:
+      <<: *releases
+      get: "/repositories/{repository}/releases?per_page=30"
+
+  # The same writes through GraphQL [2], as gh [3] and the MCP server [4] make them. Both reject a
+  # field that they did not select.
   issues.create_graphql:
     <<: *mutation
     mutation: createIssue
@@ -179,9 +249,12 @@ actions:
     response: {reference: /data/createIssue/issue/id, resource: /data/createIssue/issue/url}
     probe:
       post: /graphql
-      query: "query($id: ID!, $after: String) { node(id: $id) { ... on Repository { list: issues(first: 50, after: $after, orderBy: {field: CREATED_AT, direction: DESC}) { nodes { id number title body url createdAt } pageInfo { hasNextPage endCursor } } } } }"
+      query: "query($id: ID!, $after: String) { node(id: $id) { ... on Repository { list: issues(first: 50, after: $after, orderBy: {field: CREATED_AT, direction: DESC}) { nodes { id fullDatabaseId number title body url createdAt } pageInfo { hasNextPage endCursor } } } } }"
       with: {id: "{/input/repositoryId}"}
-      found: {status: 200, body: {data: {createIssue: {issue: "{result}"}}}}
+      found:
+        status: 200
+        selected: true
+        body: {data: {createIssue: {issue: "{result}", clientMutationId: "{request/input/clientMutationId}"}}}
       settle: 2s
       scan: *nodes
 
@@ -195,8 +268,10 @@ actions:
       post: /graphql
       query: "query($id: ID!, $after: String) { node(id: $id) { ... on Issue { list: comments(first: 100, after: $after) { ...page } } ... on PullRequest { list: comments(first: 100, after: $after) { ...page } } } } fragment page on IssueCommentConnection { nodes { id body url createdAt } pageInfo { hasNextPage endCursor } }"
       with: {id: "{/input/subjectId}"}
-      # Only the URL, because gh rejects a field that it did not select.
-      found: {status: 200, body: {data: {addComment: {commentEdge: {node: {url: "{result/url}"}}}}}}
+      found:
+        status: 200
+        selected: true
+        body: {data: {addComment: {commentEdge: {node: "{result}"}, clientMutationId: "{request/input/clientMutationId}"}}}
       settle: 2s
       scan: {<<: *nodes, order: oldest_first}
 
@@ -212,7 +287,10 @@ actions:
       post: /graphql
       query: "query($id: ID!, $after: String) { node(id: $id) { ... on Repository { list: pullRequests(first: 50, after: $after, orderBy: {field: CREATED_AT, direction: DESC}) { nodes { id number title body url createdAt } pageInfo { hasNextPage endCursor } } } } }"
       with: {id: "{/input/repositoryId}"}
-      found: {status: 200, body: {data: {createPullRequest: {pullRequest: "{result}"}}}}
+      found:
+        status: 200
+        selected: true
+        body: {data: {createPullRequest: {pullRequest: "{result}", clientMutationId: "{request/input/clientMutationId}"}}}
       settle: 2s
       scan: *nodes
 
@@ -283,5 +361,44 @@ actions:
         status: 200
         selected: true
         body: {data: {addPullRequestReviewThreadReply: {comment: "{result}", clientMutationId: "{request/input/clientMutationId}"}}}
+      settle: 2s
+      scan: {<<: *nodes, order: oldest_first}
+
+  discussions.create_graphql:
+    <<: *mutation
+    mutation: createDiscussion
+    summary: "Open discussion {/input/title}"
+    response:
+      reference: /data/createDiscussion/discussion/id
+      resource: /data/createDiscussion/discussion/url
+    marker: {<<: *marker, at: /input/body}
+    probe:
+      post: /graphql
+      query: "query($id: ID!, $after: String) { node(id: $id) { ... on Repository { list: discussions(first: 50, after: $after, orderBy: {field: CREATED_AT, direction: DESC}) { nodes { id databaseId number title body url createdAt } pageInfo { hasNextPage endCursor } } } } }"
+      with: {id: "{/input/repositoryId}"}
+      found:
+        status: 200
+        selected: true
+        body: {data: {createDiscussion: {discussion: "{result}", clientMutationId: "{request/input/clientMutationId}"}}}
+      settle: 2s
+      scan: *nodes
+
+  # A reply is listed only below its comment, so this scan does not find it.
+  discussion_comments.create_graphql:
+    <<: *mutation
+    mutation: addDiscussionComment
+    summary: "Comment on discussion {/input/discussionId}"
+    response:
+      reference: /data/addDiscussionComment/comment/id
+      resource: /data/addDiscussionComment/comment/url
+    marker: {<<: *marker, at: /input/body}
+    probe:
+      post: /graphql
+      query: "query($id: ID!, $after: String) { node(id: $id) { ... on Discussion { list: comments(first: 100, after: $after) { nodes { id databaseId body url createdAt } pageInfo { hasNextPage endCursor } } } } }"
+      with: {id: "{/input/discussionId}"}
+      found:
+        status: 200
+        selected: true
+        body: {data: {addDiscussionComment: {comment: "{result}", clientMutationId: "{request/input/clientMutationId}"}}}
       settle: 2s
       scan: {<<: *nodes, order: oldest_first}

@@ -9,6 +9,7 @@
 #   [1] issues.md, merge_requests.md, notes.md and oauth2.md in doc/api of GitLab's repository
 #       (https://docs.gitlab.com/api/)
 #   [2] npm package @gitbeaker/core: the routes of rendering and lint
+#   [3] discussions.rb and draft_notes.rb in lib/api of that repository
 
 upstreams:
   default:
@@ -54,6 +55,16 @@ x-note: &note
   response: {reference: /id}
   marker: {<<: *marker, at: /body}
 
+# Threads cannot be filtered or reversed. A thread's reply is listed in it, on one page [3].
+x-threads: &threads
+  items: response
+  marker: /notes/0/body
+  created: /notes/0/created_at
+  order: oldest_first
+  paging: link
+
+x-replies: &replies {items: /notes, marker: /body, created: /created_at, order: oldest_first}
+
 actions:
   issues.create:
     <<: *described
@@ -93,3 +104,68 @@ actions:
       <<: *probe
       get: "/api/v4/projects/{project}/merge_requests/{request}/notes?order_by=created_at&sort=desc&per_page=100"
       scan: {<<: *scan, marker: /body}
+
+  issue_threads.create:
+    <<: *note
+    route: POST /api/v4/projects/{project}/issues/{issue}/discussions
+    summary: "Start a thread on issue {issue} in project {project}"
+    probe:
+      <<: *probe
+      get: "/api/v4/projects/{project}/issues/{issue}/discussions?per_page=100"
+      scan: *threads
+
+  issue_threads.reply:
+    <<: *note
+    route: POST /api/v4/projects/{project}/issues/{issue}/discussions/{thread}/notes
+    summary: "Reply on issue {issue} in project {project}"
+    probe:
+      <<: *probe
+      get: "/api/v4/projects/{project}/issues/{issue}/discussions/{thread}"
+      scan: *replies
+
+  merge_request_threads.create:
+    <<: *note
+    route: POST /api/v4/projects/{project}/merge_requests/{request}/discussions
+    summary: "Start a thread on merge request {request} in project {project}"
+    probe:
+      <<: *probe
+      get: "/api/v4/projects/{project}/merge_requests/{request}/discussions?per_page=100"
+      scan: *threads
+
+  merge_request_threads.reply:
+    <<: *note
+    route: POST /api/v4/projects/{project}/merge_requests/{request}/discussions/{thread}/notes
+    summary: "Reply on merge request {request} in project {project}"
+    probe:
+      <<: *probe
+      get: "/api/v4/projects/{project}/merge_requests/{request}/discussions/{thread}"
+      scan: *replies
+
+  commit_threads.create:
+    <<: *note
+    route: POST /api/v4/projects/{project}/repository/commits/{commit}/discussions
+    summary: "Start a thread on commit {commit} in project {project}"
+    probe:
+      <<: *probe
+      get: "/api/v4/projects/{project}/repository/commits/{commit}/discussions?per_page=100"
+      scan: *threads
+
+  commit_threads.reply:
+    <<: *note
+    route: POST /api/v4/projects/{project}/repository/commits/{commit}/discussions/{thread}/notes
+    summary: "Reply on commit {commit} in project {project}"
+    probe:
+      <<: *probe
+      get: "/api/v4/projects/{project}/repository/commits/{commit}/discussions/{thread}"
+      scan: *replies
+
+  # The list has the caller's unpublished drafts, on one page and without dates [3].
+  draft_notes.create:
+    <<: *note
+    route: POST /api/v4/projects/{project}/merge_requests/{request}/draft_notes
+    summary: "Draft a comment on merge request {request} in project {project}"
+    marker: {<<: *marker, at: /note}
+    probe:
+      <<: *probe
+      get: "/api/v4/projects/{project}/merge_requests/{request}/draft_notes"
+      scan: {items: response, marker: /note, order: oldest_first}

@@ -559,9 +559,17 @@ static void hash_scan(struct hasher *hasher, const struct rule_scan *scan)
 	STR("/api/conversations.history?channel={channel}" filter                                  \
 	    "&include_all_metadata=true&limit=100")
 
-/* Up to release 0.5.0 this probe had a filter. Its mark stays, for the operations stored then. */
+#define GITHUB_ISSUES(field)                                                                       \
+	STR("query($id: ID!, $after: String) { node(id: $id) { ... on Repository { list: "         \
+	    "issues(first: 50, after: $after, orderBy: {field: CREATED_AT, direction: DESC}) { "   \
+	    "nodes { id" field " number title body url createdAt } pageInfo { hasNextPage "        \
+	    "endCursor } } } } }")
+
+/* These searches changed after 0.5.0 and 0.11.0. Their marks stay, for the operations of then. */
 static struct str marked_target(struct str get)
 {
+	if (str_equal(get, GITHUB_ISSUES(" fullDatabaseId")))
+		return GITHUB_ISSUES("");
 	return str_equal(get, SLACK_HISTORY("")) ? SLACK_HISTORY("&oldest={since_unix}") : get;
 }
 
@@ -585,7 +593,7 @@ static void write_mark(const struct rule_inquiry *inquiry, struct str service, c
 		hasher_add(&hasher, &says, 1);
 	}
 	if (inquiry->query)
-		hasher_add_part(&hasher, inquiry->query->string);
+		hasher_add_part(&hasher, marked_target(inquiry->query->string));
 	if (inquiry->scan.is_declared)
 		hash_scan(&hasher, &inquiry->scan);
 	hasher_end(&hasher, &hash);

@@ -220,7 +220,8 @@ def test_a_github_mutation_is_found_on_a_later_page(serve, upstream, mutation, p
 
     upstream.always('/graphql', behaviour(github))
     gate = serve('github')
-    request = {'query': f'mutation($input: Input!) {{ {mutation}(input: $input) {{ clientMutationId }} }}',
+    selection = ' { '.join([*steps, 'url']) + ' }' * len(steps)
+    request = {'query': f'mutation($input: Input!) {{ {mutation}(input: $input) {{ {selection} }} }}',
                'variables': {'input': {parent: 'P_1', 'title': 'Leak', 'body': 'Again.'}}}
     result = eventually(lambda: gate.post('/graphql', json=request).json().get('data'))[mutation]
     for step in steps:

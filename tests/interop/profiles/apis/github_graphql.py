@@ -1,4 +1,4 @@
-"""GitHub's GraphQL API, for one repository with the issue I_1 and the pull request PR_1.
+"""GitHub's GraphQL API, for one repository with the issue I_1, the discussion D_1 and the pull request PR_1.
 
 [1] https://github.com/octokit/graphql-schema
 [2] https://github.com/cli/cli/issues/4801
@@ -44,6 +44,8 @@ class GitHubGraphQL(Api):
             'createIssue': lambda input: {'issue': self.create('issues', **input)},
             'addComment': lambda input: {'commentEdge': {'node': self.create('comments', **input)}},
             'addPullRequestReview': lambda input: {'pullRequestReview': self.create('reviews', **input)},
+            'createDiscussion': lambda input: {'discussion': self.create('discussions', **input)},
+            'addDiscussionComment': lambda input: {'comment': self.create('comments', **input)},
             'createPullRequest': self.create_pull,
             'mergePullRequest': self.merge_pull,
             'updateIssue': lambda input: {'issue': {'id': input['id'], 'title': self.assign('title', input['title'])}},
@@ -70,7 +72,8 @@ class GitHubGraphQL(Api):
                 'viewerPermission': 'WRITE', 'pullRequest': lambda number: self.node('PR_1')}
 
     def node(self, id):
-        kind, lists = {'R_1': ('Repository', ('issues', 'pullRequests')), 'I_1': ('Issue', ('comments',)),
+        kind, lists = {'R_1': ('Repository', ('issues', 'pullRequests', 'discussions')),
+                       'I_1': ('Issue', ('comments',)), 'D_1': ('Discussion', ('comments',)),
                        'PR_1': ('PullRequest', ('comments', 'reviews'))}[id]
         return {'__typename': kind, 'id': id, **{name: self.connection(name) for name in lists}}
 

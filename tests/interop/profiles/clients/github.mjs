@@ -71,6 +71,18 @@ export async function graphqlReview(github, { text }) {
   return {};
 }
 
+export async function graphqlDiscussion(github, { text }) {
+  const input = { repositoryId: 'R_1', categoryId: 'DIC_1', title: 'Pump leaks', body: text };
+  const made = (await mutate(github, 'createDiscussion', 'discussion { id body }', input)).discussion;
+  return { id: made.id, text: made.body };
+}
+
+export async function graphqlDiscussionComment(github, { text }) {
+  const input = { discussionId: 'D_1', body: text };
+  const made = (await mutate(github, 'addDiscussionComment', 'comment { id body }', input)).comment;
+  return { id: made.id, text: made.body };
+}
+
 export async function graphqlMerge(github) {
   await mutate(github, 'mergePullRequest', 'clientMutationId', { pullRequestId: 'PR_1' });
   return {};

@@ -1,4 +1,7 @@
-import { IssueNotes, Issues, MergeRequestNotes, MergeRequests } from '@gitbeaker/rest';
+import {
+  CommitDiscussions, IssueDiscussions, IssueNotes, Issues, MergeRequestDiscussions, MergeRequestDraftNotes,
+  MergeRequestNotes, MergeRequests,
+} from '@gitbeaker/rest';
 import { cached } from './common.mjs';
 
 export const connect = cached((host, token) => ({
@@ -6,16 +9,30 @@ export const connect = cached((host, token) => ({
   requests: new MergeRequests({ host, token }),
   issueNotes: new IssueNotes({ host, token }),
   requestNotes: new MergeRequestNotes({ host, token }),
+  issueThreads: new IssueDiscussions({ host, token }),
+  requestThreads: new MergeRequestDiscussions({ host, token }),
+  commitThreads: new CommitDiscussions({ host, token }),
+  drafts: new MergeRequestDraftNotes({ host, token }),
 }));
 
 const shop = 'alice/shop';
-const textOf = (item) => item.description ?? item.body;
+const textOf = (item) => item.description ?? item.body ?? item.note ?? item.notes[0].body;
 const created = (item) => ({ id: item.id, text: textOf(item) });
 const texts = async (call) => (await call).map(textOf);
 
 export const issue = ({ issues }, { text }) => issues.create(shop, 'Pump leaks', { description: text }).then(created);
 export const issueNote = ({ issueNotes }, { text }) => issueNotes.create(shop, 1, text).then(created);
 export const mergeRequestNote = ({ requestNotes }, { text }) => requestNotes.create(shop, 1, text).then(created);
+
+const starting = (threads) => (api, { text }) => api[threads].create(shop, 1, text).then(created);
+const replying = (threads) => (api, { text }) => api[threads].addNote(shop, 1, 'c0ffee', text).then(created);
+export const issueThread = starting('issueThreads');
+export const mergeRequestThread = starting('requestThreads');
+export const commitThread = starting('commitThreads');
+export const issueReply = replying('issueThreads');
+export const mergeRequestReply = replying('requestThreads');
+export const commitReply = replying('commitThreads');
+export const draft = starting('drafts');
 
 export const mergeRequest = ({ requests }, { text }) =>
   requests.create(shop, 'fix', 'main', 'Fix the pump', { description: text }).then(created);

@@ -1,11 +1,13 @@
-/* Shows that built-in actions keep the digests that pending operations of release 0.10.0 have. */
+/* Shows that built-in actions keep the digests that pending operations of earlier releases have. */
 #include "config_test.h"
 
-static void an_action_that_lost_a_retired_setting_keeps_its_digest(void **state)
+static void an_action_that_changed_compatibly_keeps_its_digest(void **state)
 {
 	static const char *const released[][2] = {
 		{"gitea.comments.create", "aa30121c0acd06c0"},
 		{"github.comments.create", "f842588934f67f4e"},
+		{"github.comments.create_graphql", "250b32449a430863"},
+		{"github.issues.create_graphql", "43767d860759fda5"},
 		{"github.reviews.create_graphql", "9503354cafd04937"},
 		{"gitlab.issue_notes.create", "16881ff233fb5d6c"},
 		{"jira.comments.create", "4eff753a3f3b6cfc"},
@@ -33,7 +35,7 @@ static void an_action_that_lost_a_retired_setting_keeps_its_digest(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(an_action_that_lost_a_retired_setting_keeps_its_digest),
+		cmocka_unit_test(an_action_that_changed_compatibly_keeps_its_digest),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
