@@ -79,7 +79,8 @@ def test_java(world: World, java: list[object]) -> None:
     assert 'counterfoil:' not in stderr.splitlines()[0]
 
 
-@pytest.mark.parametrize('variable, kind', [('JAVA_TOOL_OPTIONS', 'JKS'), *((each, 'PKCS12') for each in JAVA_VARIABLES)])
+@pytest.mark.parametrize('variable, kind', [
+    ('JAVA_TOOL_OPTIONS', 'JKS'), *((each, 'PKCS12') for each in JAVA_VARIABLES)])
 def test_java_keeps_the_users_options_and_roots(world: World, java: list[object], variable: str, kind: str) -> None:
     """Only that trust store has the servers' CA, also for the gateway."""
     store = world.shell.home / 'my roots'
