@@ -3,6 +3,7 @@
 #include "base/shell_word.h"
 #include "cli/drill/drill_run.h"
 #include "cli/init/init_choices.h"
+#include "cli/init/init_old_writes.h"
 #include "cli/init/init_output.h"
 #include "cli/local_gateway.h"
 #include "config/profiles.h"
@@ -240,7 +241,8 @@ static int save_draft(const char *file, const struct buf *text)
 static void print_result(const struct init_writes *all, const char *folder, struct arena *mem)
 {
 	const char *beside = arena_printf(mem, "%s/counterfoil-data", folder).at;
-	const char *own = arena_printf(mem, "%s%s", getenv("HOME"), all->data.at).at;
+	const char *own = all->data.len ? arena_printf(mem, "%s%s", getenv("HOME"), all->data.at).at
+					: local_named_directory();
 	const char *earlier = local_has_no_store(beside) ? local_user_directory() : beside;
 	struct stat one, two;
 
@@ -309,7 +311,14 @@ static void print_drills(const struct init_writes *all, struct str file, char *c
 static struct str name_data(const struct init_writes *all, struct arena *mem)
 {
 	const struct traced_request *first = all->writes->request;
+	const struct old_writes old = old_writes_read(mem);
 
+	for (size_t i = 0; i < all->count; i++) {
+		const struct traced_request *request = all->writes[i].request;
+
+		if (old_writes_concern(&old, request->host, request->server))
+			return old.data;
+	}
 	/* A token request in the list is no write. */
 	for (size_t i = 1; i < all->count && first->marking == MARKED_READ &&
 			   all->writes[i - 1].choice == MARKED_READ;

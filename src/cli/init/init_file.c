@@ -7,10 +7,14 @@
 #include "cli/init/init_file.h"
 
 #include "cli/command.h"
+#include "cli/local_gateway.h"
 #include "config/mcp.h"
 #include "drill/command/shape.h"
 #include "drill/command/snippet.h"
+#include "drill/search/search.h"
 #include "http/http.h"
+
+#include <stdlib.h>
 
 enum { MEBIBYTE = 1024 * 1024 };
 
@@ -21,7 +25,7 @@ enum { MEBIBYTE = 1024 * 1024 };
 	"version: 2\n"                                                                             \
 	"# The records outlive this directory. Give a copy for another project its own name "      \
 	"here.\n"                                                                                  \
-	"data: ${HOME}%s\n"                                                                        \
+	"data: %s\n"                                                                               \
 	"error_format: json   # some SDKs hide the text of application/problem+json\n"
 #define SAME_USER "    same_user: true   # so give test and live tokens separate data (--data)\n"
 
@@ -329,7 +333,15 @@ static void write_tokens(const struct draft *draft)
 
 void init_file_write_head(struct str data, struct buf *out)
 {
-	buf_printf(out, HEADING, data.at);
+	char path[PATH_MAX] = "";
+	struct arena mem;
+
+	arena_init(&mem, SETTINGS_FILE_MAX);
+	buf_printf(out, HEADING,
+		   data.len
+			   ? arena_printf(&mem, "${HOME}%s", data.at).at
+			   : search_quote(str_from(realpath(local_named_directory(), path)), &mem));
+	arena_fini(&mem);
 }
 
 bool init_file_write(struct init_writes *all, struct arena *mem, struct buf *out)

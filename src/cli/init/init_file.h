@@ -35,7 +35,7 @@ struct init_writes {
 	struct init_notes notes;
 	const struct trace *trace;
 	const char *file;
-	struct str data;     /* the data directory, below the home directory */
+	struct str data;     /* below the home directory; empty: COUNTERFOIL_DATA */
 	struct str max_wait; /* a duration; or empty */
 	bool is_same_user, may_ask;
 };

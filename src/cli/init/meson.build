@@ -4,6 +4,7 @@ cli_sources += files(
   'init_choices.c',
   'init_fields.c',
   'init_file.c',
+  'init_old_writes.c',
   'init_outcome.c',
   'init_output.c',
   'init_profile.c',

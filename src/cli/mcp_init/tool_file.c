@@ -4,6 +4,7 @@
 #include "base/line_wrap.h"
 #include "base/shell_word.h"
 #include "cli/init/init_file.h"
+#include "cli/init/init_old_writes.h"
 #include "cli/init/init_output.h"
 #include "cli/local_gateway.h"
 #include "cli/mcp/cmd_mcp_install.h"
@@ -358,15 +359,20 @@ static int print_all_additions(struct draft *draft)
 	return EXIT_NOT_SO;
 }
 
-/* Below the home directory. A new store would send the retries of a wrapper's stored writes. */
+/* As in struct init_writes. A new store would send the retries of a wrapper's stored writes. */
 static struct str choose_data(const struct draft *draft)
 {
 	struct found *found = draft->found;
 	struct arena *mem = &found->editor.mem;
+	const struct old_writes old = old_writes_read(mem);
 
 	if (found->uses_user_store &&
 	    !local_has_no_store(arena_printf(mem, "%s" LOCAL_USER, getenv("HOME")).at))
 		return STR(LOCAL_USER);
+	for (const struct found_server *server = found->servers; server; server = server->next) {
+		if (old_writes_concern(&old, STR(""), server->name))
+			return old.data;
+	}
 	return init_output_name_data(draft->file.path, found->servers->name, mem);
 }
 

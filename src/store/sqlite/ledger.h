@@ -44,6 +44,11 @@
 #include <sqlite3.h>
 #include <sys/types.h>
 
+/* Did version 1 protect the operation `o`? */
+#define SQL_IS_VERSION_1                                                                           \
+	"(origin_flags & 64 <> 0 OR (SELECT flags & 1025 FROM rule WHERE op = o.op) = 1"           \
+	" OR header_digests < x'10' AND origin_flags >> 32 <> 2)"
+
 enum ledger_statement {
 	SQL_BEGIN,
 	SQL_COMMIT,

@@ -555,9 +555,7 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 		"SELECT op, hash FROM term WHERE op BETWEEN ?1 AND ?2 ORDER BY op",
 	[SQL_SCAN + SCAN_VERSION_1] =
 		"SELECT op, CASE WHEN length(account) <> 64 THEN 0 WHEN state < 5 THEN ?2 ELSE"
-		" expires_ms END / 2 * 2 + CASE WHEN origin_flags & 64 <> 0 OR (SELECT flags & 1025"
-		" FROM rule WHERE op = o.op) = 1"
-		" OR header_digests < x'10' AND origin_flags >> 32 <> 2"
+		" expires_ms END / 2 * 2 + CASE WHEN " SQL_IS_VERSION_1
 		" THEN 1 ELSE 0 END FROM operation o"
 		" WHERE op BETWEEN ?1 AND ?2 ORDER BY op",
 	[SQL_SCAN + SCAN_ABANDONED] =

@@ -176,6 +176,31 @@ int store_look_first_entry(struct store_look *look, uint64_t *out_seq)
 	return visit_rows(look, "SELECT coalesce(min(seq), 0) FROM audit", 0, note_first, out_seq);
 }
 
+static int append_line(void *out, sqlite3_stmt *row)
+{
+	buf_append_str(out, text_of(row, 0));
+	return buf_append_byte(out, '\n');
+}
+
+/* In exclusive mode, SQLite indexes the write-ahead log in memory. Closing must leave that log. */
+int store_look_version_1_upstreams(const char *directory, int64_t now_ms, struct buf *out)
+{
+	struct store_look look = {0};
+	char path[LOOK_PATH_MAX];
+	int r = FAIL_STORE;
+
+	snprintf(path, sizeof(path), "%s/counterfoil.db", directory);
+	if (sqlite3_open_v2(path, &look.db, SQLITE_OPEN_READONLY, "unix-none") == SQLITE_OK &&
+	    sqlite3_db_config(look.db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, NULL) == SQLITE_OK &&
+	    sqlite3_exec(look.db, "PRAGMA locking_mode = EXCLUSIVE", NULL, NULL, NULL) == SQLITE_OK)
+		r = visit_rows(&look,
+			       "SELECT DISTINCT upstream FROM operation o"
+			       " WHERE (state < 5 OR expires_ms > ?1) AND " SQL_IS_VERSION_1,
+			       (uint64_t)now_ms, append_line, out);
+	sqlite3_close(look.db);
+	return r;
+}
+
 struct entry_visit {
 	uint64_t from;
 	int (*visit)(void *state, struct str bytes);

@@ -6,6 +6,7 @@
 #ifndef STORE_LOOK_H
 #define STORE_LOOK_H
 
+#include "base/buf.h"
 #include "store/record.h"
 
 struct store_look;
@@ -34,5 +35,11 @@ int store_look_first_entry(struct store_look *look, uint64_t *out_seq);
 /* Every entry of the audit log from `seq` on that the database still has. As above. */
 int store_look_entries(struct store_look *look, uint64_t seq,
 		       int (*visit)(void *state, struct str bytes), void *state);
+
+/*
+ * Appends a line for each upstream with a live version 1 write. It takes no lock, so a gateway may
+ * be running, and the result is only advice. 0; FAIL_STORE, also for a schema that is too old.
+ */
+int store_look_version_1_upstreams(const char *directory, int64_t now_ms, struct buf *out);
 
 #endif
