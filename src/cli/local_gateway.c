@@ -5,6 +5,7 @@
 #include "base/shell_word.h"
 #include "base/terminal.h"
 #include "cli/command.h"
+#include "cli/serve_store.h"
 #include "config/settings.h"
 #include "config/version.h"
 #include "store/cluster/cluster.h"
@@ -151,7 +152,7 @@ static const char *declared_directory(void)
 }
 
 /* Unlike gate.json, the lock does not outlast a killed gateway. */
-static bool is_running(const char *data)
+bool local_is_running(const char *data)
 {
 	return !is_absent(data, "gate.json") && !is_absent(data, "lock") && !store_rests(data);
 }
@@ -173,7 +174,7 @@ static void print_project(const char *data)
 			file_version_2_data(last.config, named, sizeof(named)) && named[0] == '/' &&
 			local_is_same_path(named, data);
 
-	fprintf(stderr, "  %s  %s ", is_running(data) ? "running" : "stopped",
+	fprintf(stderr, "  %s  %s ", local_is_running(data) ? "running" : "stopped",
 		has_file ? "--config" : "--data");
 	terminal_print(stderr, str_from(SHELL_WORD(has_file ? last.config : data)));
 	fputc('\n', stderr);
@@ -193,7 +194,7 @@ void local_list_projects(void)
 	command_message("to select one of your projects, add its option:");
 	for (int wants_running = 1; wants_running >= 0; wants_running--)
 		for (size_t i = 0; i < found.gl_pathc; i++)
-			if (is_running(found.gl_pathv[i]) == wants_running &&
+			if (local_is_running(found.gl_pathv[i]) == wants_running &&
 			    (listed++ < PROJECTS_LISTED_MAX || wants_running))
 				print_project(found.gl_pathv[i]);
 	if (listed > PROJECTS_LISTED_MAX)
@@ -213,18 +214,21 @@ static bool prefers_project(const char *project)
 			"mean, or "
 			"move the unused one away",
 			file_here(), own, local);
-	return is_running(project) && !is_running(LOCAL_DIRECTORY);
+	return local_is_running(project) && !local_is_running(LOCAL_DIRECTORY);
 }
 
 static const char *find_directory(bool skips_local, const char **out_config)
 {
 	const char *user = local_user_directory(), *declared = declared_directory();
-	const char *project, *service, *config = NULL;
+	const char *project, *served, *service, *config = NULL;
 
 	*out_config = NULL;
 	if (local_named_directory())
 		return local_named_directory();
 	project = declared && !is_absent(declared, ".") ? declared : NULL;
+	served = skips_local ? NULL : serve_store_find(true);
+	if (served && (!project || (local_is_running(served) && !local_is_running(project))))
+		return announce(served);
 	if (project && isatty(STDERR_FILENO) &&
 	    (is_absent(LOCAL_DIRECTORY, ".") || local_is_same_path(project, LOCAL_DIRECTORY)))
 		return project;
@@ -244,8 +248,10 @@ static const char *find_directory(bool skips_local, const char **out_config)
 		*out_config = config;
 		return announce(service);
 	}
-	if (!declared || skips_local)
+	if (!declared || skips_local) {
+		user = user ? user : serve_store_find(false);
 		return user ? announce(user) : NULL;
+	}
 	/* A command for this project must not change another store. */
 	snprintf(found_config, sizeof(found_config), "%s", file_here());
 	*out_config = strstr(declared, "${") ? found_config : NULL;
@@ -274,8 +280,11 @@ static bool is_stopped_serve(const char *data)
 const char *local_hidden_directory(void)
 {
 	const char *user = local_named_directory() ? NULL : local_user_directory();
+	const char *served = serve_store_find(true);
 
-	return user && !is_absent(user, ".") && is_stopped_serve(LOCAL_DIRECTORY) ? user : NULL;
+	return user && !is_absent(user, ".") && is_stopped_serve(served ? served : LOCAL_DIRECTORY)
+		       ? user
+		       : NULL;
 }
 
 const char *local_gateway_directory(const char **out_config)
@@ -288,7 +297,8 @@ bool local_is_only_default(const char *data)
 	const char *user = local_named_directory() ? NULL : local_user_directory();
 
 	return user && strcmp(data, user) == 0 && is_absent(LOCAL_DIRECTORY, ".") &&
-	       !declared_directory() && access(SERVICE_CONFIG, F_OK) != 0;
+	       !serve_store_find(true) && !declared_directory() &&
+	       access(SERVICE_CONFIG, F_OK) != 0;
 }
 
 /* The canonical form of a path whose last parts may be missing. */
@@ -405,7 +415,7 @@ static int confirm_file(const struct attach_client *attach)
 
 int local_gateway_ask(struct attach_client *attach, const char *config)
 {
-	bool was_running = is_running(attach->data);
+	bool was_running = local_is_running(attach->data);
 
 	attach->show_progress = command_notify;
 	snprintf(attach->hello.version, sizeof(attach->hello.version), "%s", command_version);
@@ -413,7 +423,7 @@ int local_gateway_ask(struct attach_client *attach, const char *config)
 	if (!was_running && confirm_file(attach) != EXIT_DONE)
 		return EXIT_USAGE;
 	/* The running one may have been stopping, or of an older release. */
-	if (attach_connect(attach) != ATTACH_OK && was_running && !is_running(attach->data)) {
+	if (attach_connect(attach) != ATTACH_OK && was_running && !local_is_running(attach->data)) {
 		if (confirm_file(attach) != EXIT_DONE)
 			return EXIT_USAGE;
 		attach_connect(attach);

@@ -21,6 +21,9 @@ const char *local_user_directory(void);
  * one, which is named on stderr, except in a terminal beside its file. NULL if none is. *out_config
  * is the packaged service's configuration if it applies, or NULL.
  *
+ * The store of a `serve --upstream` that was started here stands for LOCAL_DIRECTORY, and one that
+ * was started elsewhere comes last.
+ *
  * If the first two both exist, it warns, and takes the file's if only that has a running gateway.
  * A file's directory that does not exist yet still comes before the per-user one. If it has a
  * variable, the result is NULL, and *out_config is that file.
@@ -50,6 +53,9 @@ void local_list_projects(void);
 
 /* Whether both paths exist, and lead to the same place. */
 bool local_is_same_path(const char *one, const char *other);
+
+/* Does a gateway run on that data directory? */
+bool local_is_running(const char *data);
 
 /* Does it lack a SQLite store? */
 bool local_has_no_store(const char *data);

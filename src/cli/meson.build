@@ -5,6 +5,7 @@ cli_sources = files(
   'found_file.c',
   'local_gateway.c',
   'openssl_config.c',
+  'serve_store.c',
   'suggest.c')
 
 subdir('view')

@@ -30,6 +30,8 @@
 #include <stdint.h>
 #include <stdio.h>
 
+#define SETTINGS_DEFAULT_LISTEN "127.0.0.1:8080"
+
 enum { SETTINGS_WRONG = 1 };
 
 enum {
@@ -330,6 +332,7 @@ struct settings {
 
 	struct {
 		struct str header;     /* the request header that holds it */
+		struct str alias;      /* read in its absence; empty if the file sets `header` */
 		int64_t retention_ms;  /* how long a terminal operation is kept */
 		int64_t tombstones_ms; /* how long its token is remembered after that; 0: not */
 		int64_t max_wait_ms;   /* longest `Prefer: wait` */
@@ -496,6 +499,7 @@ struct settings_override {
 	const char *store;    /* --store */
 	bool is_background;   /* --background: no data listener, so no upstream is needed */
 	bool hides_link;      /* --no-sign-in-link */
+	bool is_data_implied; /* `serve` has neither --config nor --data */
 	struct settings_trust trust;
 	const struct settings_run_upstream *run_upstreams;
 	size_t run_upstream_count;

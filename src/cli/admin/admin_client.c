@@ -15,6 +15,7 @@
 #include "base/text_file.h"
 #include "cli/data_place.h"
 #include "cli/local_gateway.h"
+#include "cli/serve_store.h"
 #include "config/version.h"
 #include "core/operation.h"
 
@@ -99,7 +100,8 @@ static int no_gate_here(const char *data, bool is_named)
 			"counterfoil run or your MCP host, or name another with --data DIR, "
 			"COUNTERFOIL_DATA, --config FILE or --admin URL",
 			data, user ? " or " : "", user ? user : "");
-	if (strcmp(data, LOCAL_DIRECTORY) == 0 && local_hidden_directory())
+	if ((strcmp(data, LOCAL_DIRECTORY) == 0 || strstr(data, SERVE_STORE_PREFIX)) &&
+	    local_hidden_directory())
 		command_message("for the writes of run and mcp, pass --data %s",
 				SHELL_WORD(local_hidden_directory()));
 	local_list_projects();

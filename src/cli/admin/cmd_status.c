@@ -382,6 +382,8 @@ const struct command command_status = {
 		"  1. ./counterfoil-data, or the `data` of counterfoil.yaml or ./gate.yaml\n"
 		"  2. the system service's, from /etc/counterfoil/gate.yaml\n"
 		"  3. ~/.local/state/counterfoil/gate, which mcp and run use\n\n"
+		"The store of serve --upstream counts as 1 where it was started. Elsewhere it\n"
+		"comes last.\n"
 		"If both in 1 exist, commands warn, and take the file's if only its gateway runs.\n"
 		"Beside a file whose directory does not exist yet, they never take 3. Otherwise,\n"
 		"if the service is stopped, 3 comes before 2. Some commands skip 1 if its serve\n"

@@ -9,6 +9,8 @@
 #include "base/err.h"
 #include "cli/command.h"
 #include "cli/local_gateway.h"
+#include "cli/serve/upstream_change.h"
+#include "cli/serve_store.h"
 #include "config/version.h"
 #include "gate/gate.h"
 #include "mcp/service.h"
@@ -42,9 +44,7 @@ static const struct command_option options[] = {
 	{"--profile", "PROFILE",
 	 "API profile of the default upstream, by name or path\n"
 	 "(see counterfoil config profiles); needs --config"},
-	{"--data", "DIR",
-	 "data directory (default: the configuration's; without\n--config, COUNTERFOIL_DATA or "
-	 "./counterfoil-data)"},
+	{"--data", "DIR", "data directory (default: the configuration's, or see above)"},
 	{"--store", "URL", "sqlite (default) or postgresql://USER@HOST/DATABASE"},
 	{"--no-sign-in-link", NULL, "print no sign-in link, even to a terminal"},
 	{"--background", NULL, "used by mcp and run: no data listener, exit when idle"},
@@ -128,6 +128,7 @@ static int serve(struct gate *gate, struct admin *admin, struct central *proxy, 
 	if (gate->overrides.is_background) {
 		dup2(STDERR_FILENO, STDOUT_FILENO); /* signals readiness */
 	} else {
+		serve_store_record_start(gate_settings(gate)->data.at);
 		announce(gate, admin, proxy);
 		if (!gate->config_file)
 			log_built_in(gate);
@@ -171,8 +172,12 @@ static int run(const struct command_call *call)
 		activation_notify_refused();
 		return command_misused(call->command, "--profile needs --config");
 	}
+	overrides.is_data_implied =
+		!overrides.data && !call->options[OPTION_CONFIG] && !overrides.is_background;
 	if (!overrides.data && !call->options[OPTION_CONFIG])
 		overrides.data = local_named_directory();
+	if (!overrides.data && overrides.is_data_implied)
+		overrides.data = serve_store_choose(overrides.listen);
 	/* In a log, the notice would be the only line that is not JSON. */
 	if (!call->options[OPTION_CONFIG] && !overrides.is_background &&
 	    (isatty(STDERR_FILENO) || !overrides.upstream))
@@ -211,6 +216,8 @@ int serve_gateway(const char *file, const struct settings_override *overrides,
 		return EXIT_USAGE;
 	}
 	r = gate_open(&gate, file, overrides, settings, why, sizeof(why));
+	if (r == 0 && !file && !overrides->is_background)
+		r = upstream_change_check(&gate, why, sizeof(why));
 	if (r == FAIL_CONFIG)
 		report_refusal(overrides, prepare);
 	if (r == 0 && prepare)
@@ -240,7 +247,10 @@ const struct command command_serve = {
 		"idempotency key. By default, clients need an API key: see `counterfoil key`.\n"
 		"Options override the file, and sockets from systemd override both.\n\n"
 		"With --upstream and no file, each write is sent once per Idempotency-Key, and\n"
-		"clients need no API key. A write without that header is sent every time.\n\n"
+		"clients need no API key. A write without that header is sent every time.\n"
+		"The store is in COUNTERFOIL_DATA, or in ./counterfoil-data if that exists or\n"
+		"the port is 0. Otherwise each user has one for each listening address. Only\n"
+		"--data opens a store that has live writes for another URL.\n\n"
 		"Prints the listeners' addresses, and then logs JSON lines to stderr. A terminal\n"
 		"also gets a console sign-in link, which works once within an hour.\n\n"
 		"SIGHUP reloads the file, unless it is invalid. SIGTERM finishes the requests in\n"

@@ -16,4 +16,5 @@ cli_sources += files(
   'run_gateway.c',
   'run_summary.c',
   'run_targets.c',
-  'run_task.c')
+  'run_task.c',
+  'upstream_change.c')

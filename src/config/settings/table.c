@@ -21,7 +21,7 @@ static const struct setting listener_rows[] = {
 	{.name = "listen",
 	 .kind = KIND_ADDRESS,
 	 .at = IN(listen),
-	 .default_value = "127.0.0.1:8080",
+	 .default_value = SETTINGS_DEFAULT_LISTEN,
 	 .needs_restart = true,
 	 .help = "Address of the data listener, which clients connect to. Port 0 picks a free "
 		 "port, printed on the first line of output."},
@@ -281,7 +281,8 @@ static const struct setting general_rows[] = {
 	 .kind = KIND_HEADER,
 	 .at = IN(tokens.header),
 	 .default_value = "Idempotency-Key",
-	 .help = "Request header that carries the idempotency key."},
+	 .help = "Request header that carries the idempotency key. If this is not set, "
+		 "X-Idempotency-Key also counts."},
 	{.name = "tokens.ignore_headers",
 	 .is_harmless = true,
 	 .kind = KIND_HEADER_NAMES,
