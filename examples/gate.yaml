@@ -283,7 +283,8 @@ auth:
     if_unknown: refuse
 
 tokens:
-  # Request header that carries the idempotency key.
+  # Request header that carries the idempotency key. If this is not set, X-Idempotency-Key
+  # also counts.
   header: Idempotency-Key
   # Headers that may differ between a request and its retries or status queries, in addition
   # to built-in ones such as request ids and dates. A final `*` matches any text. Never list

@@ -478,6 +478,39 @@ bool policy_token_in_body(const struct policy *policy)
 	return policy->action && policy->action->token_pointer.len;
 }
 
+bool policy_searches_by_key(const struct policy *policy)
+{
+	const struct action *action = policy->action;
+	const struct str key = STR("{token}");
+
+	return action &&
+	       (str_contains(action->probe.get, key) || str_contains(action->lookup.get, key) ||
+		str_contains(action->job.get, key));
+}
+
+static bool has_value(const struct http_field *fields, size_t count, struct str name)
+{
+	const struct http_field *field = name.len ? http_field_find(fields, count, name) : NULL;
+
+	return field && field->value.len;
+}
+
+/* An upstream that is searched by the key may ignore the alias, and then never find the write. */
+struct str policy_key_header(const struct policy *policy, const struct http_field *fields,
+			     size_t count)
+{
+	struct str header = policy->settings->tokens.header, alias = policy->settings->tokens.alias;
+
+	if (http_field_find(fields, count, header))
+		return header;
+	if (policy->action && has_value(fields, count, policy->action->token_header))
+		return policy->action->token_header;
+	return has_value(fields, count, alias) && !policy_token_in_body(policy) &&
+			       !policy_searches_by_key(policy)
+		       ? alias
+		       : header;
+}
+
 bool policy_is_inbox(const struct policy *policy)
 {
 	return policy->action && policy->action->inbox.is_declared;

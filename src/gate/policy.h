@@ -130,6 +130,13 @@ struct str policy_service(const struct policy *policy);
 /* Does the action find its token in the body? */
 bool policy_token_in_body(const struct policy *policy);
 
+/* Does its probe, lookup or job use the client's idempotency key? */
+bool policy_searches_by_key(const struct policy *policy);
+
+/* The first that is among `fields`: tokens.header, the action's own, the alias. Else the first. */
+struct str policy_key_header(const struct policy *policy, const struct http_field *fields,
+			     size_t count);
+
 /* Does the service honour a key of the gate's own? */
 bool policy_has_downstream_key(const struct policy *policy);
 

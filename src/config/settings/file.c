@@ -314,6 +314,8 @@ static int fill(struct reading *reading, const struct settings_override *given)
 	else if (r == 0)
 		r = read_map(reading, "", reading->settings, reading->root);
 	resolve_undeclared(reading, !given || !given->is_background);
+	reading->settings->tokens.alias =
+		check_gives(reading, "tokens.header") ? STR("") : STR("X-Idempotency-Key");
 	if (r == 0)
 		r = upstreams_inherit(reading);
 	if (r == 0)

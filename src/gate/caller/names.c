@@ -12,6 +12,12 @@ bool name_is_listed(struct str name, const struct text_list *names)
 	return false;
 }
 
+bool name_is_key_header(const struct settings *settings, struct str name)
+{
+	return text_names_header(name, settings->tokens.header) ||
+	       (name.len && text_names_header(name, settings->tokens.alias));
+}
+
 bool name_is_routine(struct str name)
 {
 	return str_equal_nocase(name, STR("Host")) || str_equal_nocase(name, STR("Accept")) ||

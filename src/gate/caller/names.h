@@ -13,6 +13,9 @@
 /* Is `name` one of the configured names? */
 bool name_is_listed(struct str name, const struct text_list *names);
 
+/* Is it tokens.header or its alias, as a CGI server reads names? */
+bool name_is_key_header(const struct settings *settings, struct str name);
+
 /* A header of most requests that names neither a credential nor a tenant. Saves the word search. */
 bool name_is_routine(struct str name);
 

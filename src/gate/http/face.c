@@ -71,18 +71,6 @@ static bool check_signature(struct request *request, const struct http_request *
 	return !conflict;
 }
 
-/* tokens.header, or the API's own header if the request has only that. */
-static struct str key_header(const struct policy *policy, const struct http_request *http)
-{
-	struct str header = policy->settings->tokens.header;
-	struct str own = policy->action ? policy->action->token_header : STR("");
-
-	if (own.len && !http_field_find(http->fields, http->field_count, header) &&
-	    http_request_value(http, own).len)
-		return own;
-	return header;
-}
-
 static enum problem read_key_value(struct request *request, struct str header, struct str value)
 {
 	const struct policy *policy = &request->policy;
@@ -107,7 +95,7 @@ static enum problem read_key_value(struct request *request, struct str header, s
 
 static enum problem read_token(struct request *request, const struct http_request *http)
 {
-	struct str header = key_header(&request->policy, http);
+	struct str header = policy_key_header(&request->policy, http->fields, http->field_count);
 	size_t count = http_field_count(http->fields, http->field_count, header);
 	struct request_input *input = &request->input;
 

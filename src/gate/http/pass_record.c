@@ -4,6 +4,7 @@
 #include "base/err.h"
 #include "core/text.h"
 #include "gate/caller/header_check.h"
+#include "gate/caller/names.h"
 #include "gate/caller/random_key.h"
 #include "gate/caller/tenant.h"
 #include "gate/flow/request.h"
@@ -64,7 +65,7 @@ struct pass_record *pass_record_new(struct worker *worker, struct exchange *exch
 
 static bool carries_key(const struct policy *policy, struct str name)
 {
-	return text_names_header(name, policy->settings->tokens.header) ||
+	return name_is_key_header(policy->settings, name) ||
 	       text_names_header(name, policy->downstream_key.header);
 }
 

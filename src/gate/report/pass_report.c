@@ -33,7 +33,9 @@ void pass_report_begin(struct pass_report *report)
 	hasher_add_part(&hasher, http->method);
 	hasher_add_part(&hasher, exchange->full_target);
 	hasher_add_number(&hasher, http->framing == HTTP_LENGTH ? http->length : 0);
-	hasher_add_part(&hasher, http_request_value(http, report->policy->settings->tokens.header));
+	hasher_add_part(&hasher,
+			http_request_value(http, policy_key_header(report->policy, http->fields,
+								   http->field_count)));
 	report->content = hasher_end_number(&hasher);
 	item = item_of(report, REPORT_NONE);
 	run_report_remove_unsent(interception->report, &item, true);

@@ -18,8 +18,11 @@
 
 static bool has_token(const struct settings *settings, const struct http_request *request)
 {
-	return http_field_find(request->fields, request->field_count, settings->tokens.header) !=
-	       NULL;
+	const struct policy undeclared = {.settings = settings};
+
+	return http_field_find(
+		request->fields, request->field_count,
+		policy_key_header(&undeclared, request->fields, request->field_count));
 }
 
 /* Proxying to an MCP server would bypass the rules on its tools. A run checks each body. */

@@ -12,6 +12,7 @@
 #include "core/rules/downstream_key.h"
 #include "core/rules/recovery_record.h"
 #include "core/text.h"
+#include "gate/caller/names.h"
 #include "gate/caller/random_key.h"
 #include "gate/headers.h"
 #include "gate/tap.h"
@@ -308,9 +309,14 @@ static bool is_digest(struct str name)
 	       str_equal_nocase(name, STR("Digest")) || str_equal_nocase(name, STR("Content-MD5"));
 }
 
-static bool uses_token(struct str template)
+/* A probe may search by such a header. */
+static bool is_plain_key_part(const struct action *action, struct str name)
 {
-	return str_contains(template, STR("{token}"));
+	for (size_t i = 0; action && i < action->unique.count; i++) {
+		if (str_equal_nocase(action->unique.by[i].header, name))
+			return !action->unique.by[i].is_idempotency_key;
+	}
+	return false;
 }
 
 /*
@@ -320,14 +326,10 @@ static bool uses_token(struct str template)
  */
 static bool is_shared_key(const struct policy *policy, const struct http_field *field)
 {
-	const struct action *action = policy->action;
-
-	if (!policy_upstream(policy)->credential.secret.len ||
-	    !text_names_header(field->name, policy->settings->tokens.header) ||
-	    key_has_random_uuid(field->value))
-		return false;
-	return !action || !(uses_token(action->probe.get) || uses_token(action->lookup.get) ||
-			    uses_token(action->job.get));
+	return policy_upstream(policy)->credential.secret.len &&
+	       name_is_key_header(policy->settings, field->name) &&
+	       !key_has_random_uuid(field->value) && !policy_searches_by_key(policy) &&
+	       !is_plain_key_part(policy->action, field->name);
 }
 
 static bool changes_body(const struct forward *forward)

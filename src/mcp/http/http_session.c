@@ -18,10 +18,12 @@ static void flush_unsent(struct mcp_session *session, struct mcp_http *http)
 	buf_fini(&session->unsent);
 }
 
-/* Both the standard header and tokens.header count. */
+/* Both the standard header and tokens.header count. The alias does in their absence. */
 static void read_key(const struct mcp_http *http, struct mcp_call *call)
 {
 	const struct http_request *request = &http->exchange->request;
+	const struct policy undeclared = {.settings = http->generation->settings};
+	struct str header = policy_key_header(&undeclared, request->fields, request->field_count);
 
 	for (size_t i = 0; i < request->field_count; i++) {
 		const struct http_field *field = &request->fields[i];
@@ -29,7 +31,7 @@ static void read_key(const struct mcp_http *http, struct mcp_call *call)
 		struct str key;
 
 		if (!str_equal_nocase(field->name, STR("Idempotency-Key")) &&
-		    !str_equal_nocase(field->name, http->generation->settings->tokens.header))
+		    !str_equal_nocase(field->name, header))
 			continue;
 		if (call->has_header_key ||
 		    token_read_text(field->value, &call->editor.mem, &key, &detail) != 0)

@@ -399,7 +399,8 @@ static bool route_body(struct arrival *it)
 	struct str text = is_post ? decode_body(it) : STR("");
 	bool is_readable = text.at && exchange_is_collected(it->exchange);
 
-	it->call.has_header_key = header(it, it->settings->tokens.header.at).len > 0;
+	it->call.has_header_key = header(it, it->settings->tokens.header.at).len ||
+				  header(it, it->settings->tokens.alias.at).len;
 	it->body.text = is_readable ? text : STR("");
 	mcp_recognise(&it->call.editor, &it->body);
 	it->limits_version = it->has_rules && span_is(it->body.message.method, "server/discover");

@@ -24,14 +24,10 @@
 /* The header that carried the idempotency key; empty: the body did. */
 static struct str key_header(const struct request *request)
 {
-	const struct action *action = request->policy.action;
-	struct str header = request->generation->settings->tokens.header;
-
 	if (policy_token_in_body(&request->policy))
 		return STR("");
-	return action && action->token_header.len && !request_header(request, header).len
-		       ? action->token_header
-		       : header;
+	return policy_key_header(&request->policy, request->input.fields,
+				 request->input.field_count);
 }
 
 /* A key from the API's own header may be stored behind the action's name. */
