@@ -129,12 +129,9 @@ struct janitor {
 /* Control thread. */
 struct survey {
 	struct gate *gate;
-	uint64_t blocking; /* as of the last whole round; UINT64_MAX before the first */
 	struct survey_round {
 		int64_t after, pages;
-		uint64_t blocking;
-		bool has_more, is_listing;
-		struct operation_id before; /* where that list continues */
+		bool has_more;
 	} round;
 	struct store_command command;
 	int64_t expired[STORE_PURGE_MAX];
@@ -226,6 +223,7 @@ struct gate {
 	struct station control;
 	struct janitor janitor;
 	struct survey survey;
+	uint64_t needing_operator;   /* control thread; see admin/monitoring/operator_warnings.h */
 	struct cap_usage *cap_usage; /* see background/cap_usage.h */
 	struct key_uses key_uses;
 	struct loop_sweeper credential_files; /* see credential/file.h */
@@ -315,8 +313,6 @@ void janitor_stop(struct gate *gate); /* once the store is closed */
 
 void survey_start(struct gate *gate);
 void survey_stop(struct gate *gate); /* once the store is closed */
-/* The unknown operations that need an operator; it lags by a round. Control thread. */
-uint64_t survey_blocking(const struct gate *gate, const struct store_stats *stats);
 
 /*
  * Workers. Start: 0, or a failure with *why; `address` gets the port when it was 0. Reload:

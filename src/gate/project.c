@@ -107,13 +107,6 @@ const struct settings *gate_next_settings(const struct gate *gate, const struct 
 	return NULL;
 }
 
-bool gate_leaves_to_client(const struct gate *gate, const struct store_operation *operation)
-{
-	return operation->has_tool_error &&
-	       record_is_left_to_client(
-		       operation, operation_action(gate_settings_of(gate, operation), operation));
-}
-
 bool gate_has_short_hold(const struct gate *gate)
 {
 	const struct settings *settings = NULL;

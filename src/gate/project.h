@@ -83,9 +83,6 @@ const struct settings *gate_settings_of(const struct gate *gate,
 const struct action *operation_action(const struct settings *settings,
 				      const struct store_operation *operation);
 
-/* Control thread: record_is_left_to_client() under the settings that made the operation. */
-bool gate_leaves_to_client(const struct gate *gate, const struct store_operation *operation);
-
 /* Control thread: whether that can be true of any operation. */
 bool gate_has_short_hold(const struct gate *gate);
 

@@ -38,7 +38,7 @@ struct listeners {
 	unsigned count;
 	int64_t beat_ms;	/* monotonic: of the last line that was written */
 	struct store_stats was; /* at the last look */
-	uint64_t blocking;	/* survey_blocking() then */
+	uint64_t blocking;	/* gate.needing_operator then */
 	uint64_t verifications; /* beginnings and ends, at the last look */
 };
 
@@ -135,7 +135,7 @@ static void ring(struct listeners *listeners)
 	gate_store_stats(listeners->admin->gate, &is);
 	if (has_asked(&listeners->was, &is))
 		tell_all(listeners, STR("data: {\"kind\":\"approval\",\"id\":null}\n\n"));
-	blocking = survey_blocking(listeners->admin->gate, &is); /* also changes as time passes */
+	blocking = listeners->admin->gate->needing_operator; /* also changes as time passes */
 	if (listeners->was.changes != is.changes || listeners->blocking != blocking)
 		tell_all(listeners, STR("data: {\"kind\":\"operation\",\"id\":null}\n\n"));
 	listeners->was = is;

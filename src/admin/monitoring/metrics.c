@@ -390,11 +390,11 @@ static void write_store(const struct gate *gate, const struct store_stats *stats
 	for (int i = STATE_AWAITING_APPROVAL; i <= STATE_UNKNOWN; i++)
 		write_labelled(out, "operations_open", "state",
 			       operation_state_name((enum operation_state)i), stats->open[i]);
-	write_number(out, "operations_needing_operator", "gauge",
-		     "Unknown operations that still block a retry, reserve a lock, budget or "
-		     "business key, or are being reconciled. A tool's error under a hold of at "
-		     "most a minute does not count.",
-		     survey_blocking(gate, stats));
+	write_number(
+		out, "operations_needing_operator", "gauge",
+		"Operations that `op list --needs-operator` lists, unknown or stalled. It lags "
+		"by a second, or by more if they are many.",
+		gate->needing_operator);
 }
 
 static void write_caps(const struct gate *gate, struct buf *out, bool is_limit, const char *help)

@@ -1,14 +1,15 @@
 /*
- * Reads the operator's list in rounds, and warns of its new entries (see operator_warnings.h).
+ * Reads the operator's list in rounds, counts it and warns of its new entries.
  *
  * Some entries arise only from time passing or from the loaded file, so no state change could
  * announce them all. An idle gateway without pending writes reads nothing, and a long list is read
- * less often. After a failed page, the next round finds the same entries.
+ * less often. After a failed page, the count stays, and the next round finds the same entries.
  */
 #include "admin/monitoring/operator_warnings.h"
 
 #include "admin/api/api.h"
 #include "base/err.h"
+#include "gate/peers/peers.h"
 #include "gate/project.h"
 #include "gate/view/pending_json.h"
 
@@ -31,6 +32,7 @@ struct operator_warnings {
 	struct arena page;
 	struct loop_timer round_timer, window_timer;
 	int64_t pages;	  /* of this round, after its first */
+	uint64_t count;	  /* of this round's entries so far */
 	uint64_t changes; /* store_stats.changes, when the last successful round began */
 
 	int64_t lines, left_out; /* in this window */
@@ -47,12 +49,14 @@ static void read_page(struct loop_timer *timer)
 	struct store_page page = {.limit = STORE_LIST_MAX};
 	struct store_stats stats;
 
-	store_stats_read(it->gate->store, &stats);
+	gate_store_stats(it->gate, &stats);
 	if (it->pages) {
 		page.before = it->command.page.next_before;
-	} else if (stats.changes != it->changes || stats.open[STATE_UNKNOWN] ||
-		   stats.open[STATE_QUEUED] || stats.open[STATE_RUNNING]) {
+	} else if (stats.changes != it->changes || it->gate->needing_operator ||
+		   stats.open[STATE_UNKNOWN] || stats.open[STATE_QUEUED] ||
+		   stats.open[STATE_RUNNING]) {
 		it->changes = stats.changes;
+		it->count = 0;
 	} else {
 		loop_timer_start(&it->gate->control.loop, timer, ROUND_MS);
 		return;
@@ -170,8 +174,11 @@ static void on_page(struct store_command *command)
 		if (!may_end_soon(write, env_wall_ms(it->gate->env)) && remember(it, write))
 			warn(it, write);
 	}
+	it->count += command->list.found_count;
 	if (command->result != 0)
 		it->changes = UINT64_MAX;
+	else if (!has_more)
+		it->gate->needing_operator = it->count;
 	arena_fini(&it->page);
 	loop_timer_start(&it->gate->control.loop, &it->round_timer,
 			 has_more ? PAGE_MS : ROUND_MS + it->pages * ROUND_PAGE_MS);
@@ -182,11 +189,14 @@ int operator_warnings_start(struct gate *gate, struct operator_warnings **out, c
 			    size_t why_size)
 {
 	struct operator_warnings *it = calloc(1, sizeof(*it));
+	struct store_stats stats;
 
 	if (!it) {
 		snprintf(why, why_size, "out of memory");
 		return fail(FAIL_MEMORY);
 	}
+	store_stats_read(gate->store, &stats);
+	gate->needing_operator = stats.open[STATE_UNKNOWN]; /* so that no restart clears an alert */
 	it->gate = gate;
 	it->changes = UINT64_MAX;
 	arena_init(&it->page, PAGE_MEMORY);

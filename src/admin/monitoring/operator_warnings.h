@@ -1,4 +1,7 @@
-/* Logs one warning for each write that `op list --needs-operator` lists. Control thread. */
+/*
+ * Logs one warning for each write that `op list --needs-operator` lists, and keeps their number in
+ * gate.needing_operator. Control thread.
+ */
 #ifndef ADMIN_OPERATOR_WARNINGS_H
 #define ADMIN_OPERATOR_WARNINGS_H
 

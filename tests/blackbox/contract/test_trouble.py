@@ -15,6 +15,7 @@ from harness.run import Shell
 from harness.upstream import Upstream, answer
 from harness.waiting import eventually
 
+from .states import STATES, reach, settings
 from .test_per_content import moves_the_clock, send, upstream  # noqa: F401
 
 Start = Callable[..., Gate]
@@ -83,6 +84,23 @@ def listed(gate: Gate) -> set[str]:
     assert gate.operator('/api/operations/count?state=unknown&needs_operator=true').json()['count'] == len(ids)
     gate.wait_gauge('operations_needing_operator', len(ids))
     return ids
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('name', ['queued-after-401', 'failed-unheard', 'lost', 'finishing'])
+def test_metric_counts_what_is_listed(start_gate: Start, upstream: Upstream, number: int,  # noqa: F811
+                                      name: str) -> None:
+    """One more unknown write shows that the count is up to date."""
+    gate, wanted = start_gate(upstream, settings(upstream)), STATES[name]
+    shop, first = reach(gate, upstream, number, wanted)
+    other, lost = reach(gate, upstream, number + 10**6, STATES['lost'])
+    gate.wait_log('operation-needs-operator')
+    gate.wait_gauge('operations_needing_operator', 1 + wanted.needs_operator)
+    assert other.operate('resolve', lost, '--happened').returncode == 0
+    gate.wait_gauge('operations_needing_operator', int(wanted.needs_operator))
+    if name == 'failed-unheard':
+        assert shop.operate('dismiss', first).returncode == 0
+        gate.wait_gauge('operations_needing_operator', 0)
 
 
 @moves_the_clock
