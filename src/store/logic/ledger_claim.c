@@ -442,7 +442,7 @@ static int claim_pick_up(struct ledger *ledger, struct store_command *command,
 	if (r == 0)
 		r = leave_task(ledger, record);
 	if (r == 0)
-		r = unsent_begin_attempt(ledger, record, &rule, ACTOR_CALLER);
+		r = unsent_begin_attempt(ledger, command, record, &rule);
 	if (r == 0 && lock.key)
 		r = ledger_take_lock(ledger, &lock, op, now_ms, &command->fence);
 	if (r == 0)

@@ -402,7 +402,7 @@ static int take_one(struct ledger *ledger, struct store_command *command, int64_
 		return cancel_outdated(ledger, command, &errand->operation, &rule, &lock, now_ms);
 	r = begin_sending(ledger, command, &rule, &lock, now_ms, errand);
 	if (r == 0)
-		r = unsent_begin_attempt(ledger, &errand->operation, &rule, ACTOR_DISPATCHER);
+		r = unsent_begin_attempt(ledger, NULL, &errand->operation, &rule);
 	return r < 0 ? r : 1;
 }
 

@@ -154,19 +154,26 @@ static int reserve_again(struct ledger *ledger, struct store_operation *record,
 	return ledger_set_stalled(ledger, record, false);
 }
 
-int unsent_begin_attempt(struct ledger *ledger, struct store_operation *record,
-			 struct ledger_rule *rule, enum store_actor by)
+/* op cancel also suspends a write that was never the dispatcher's. Its retry must not make it so.
+ */
+static bool stays_with_client(const struct store_command *retry, unsigned flags)
+{
+	return !(flags & (RULE_DISPATCHED | RULE_APPROVAL)) && !retry->operation.is_dispatched;
+}
+
+int unsent_begin_attempt(struct ledger *ledger, const struct store_command *retry,
+			 struct store_operation *record, struct ledger_rule *rule)
 {
 	const struct ledger_rule before = *rule;
 	int r = reserve_again(ledger, record, rule);
 
-	if (by == ACTOR_CALLER && before.flags & RULE_DISPATCHED)
+	if (retry && before.flags & RULE_DISPATCHED)
 		ledger->waiting--;
-	if (by == ACTOR_CALLER && rule->flags & RULE_STOPPED)
+	if (retry && (rule->flags & RULE_STOPPED || stays_with_client(retry, before.flags)))
 		rule->flags &= ~(unsigned)RULE_DISPATCHED;
 	rule->flags &= ~(unsigned)(RULE_RELEASED | RULE_SENT_IN_BACKGROUND | RULE_REPORTED |
 				   RULE_REPEAT_REFUSED | RULE_RESENT);
-	if (by == ACTOR_DISPATCHER && rule->flags & RULE_DECLARED)
+	if (!retry && rule->flags & RULE_DECLARED)
 		rule->flags |= RULE_SENT_IN_BACKGROUND;
 	if (r < 0 || (rule->flags == before.flags && rule->budget == before.budget))
 		return r;

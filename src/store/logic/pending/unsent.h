@@ -32,9 +32,12 @@ int unsent_has_turn(struct ledger *ledger, struct store_command *take,
 int unsent_judge_budget(struct ledger *ledger, struct store_command *command,
 			const struct store_operation *record, const struct ledger_rule *rule);
 
-/* An attempt of a queued write has begun. Takes a returned budget, and ends a suspension. */
-int unsent_begin_attempt(struct ledger *ledger, struct store_operation *record,
-			 struct ledger_rule *rule, enum store_actor by);
+/*
+ * An attempt of a queued write has begun, by the claim `retry` or else by the dispatcher. Takes a
+ * returned budget, and ends a suspension.
+ */
+int unsent_begin_attempt(struct ledger *ledger, const struct store_command *retry,
+			 struct store_operation *record, struct ledger_rule *rule);
 
 /* Hands a suspended write to the dispatcher, at the back of its lock's queue. */
 int unsent_resume(struct ledger *ledger, struct store_command *command,
