@@ -74,7 +74,9 @@ static const char *ending_by_file(const struct submission *write, int64_t *out_s
 		int64_t deadline = after->began + duration * MS + contract.lost;
 
 		/* A failed commit can keep the gateway from applying a file before the next. */
-		if (!is_current && trap_active_until(TRAP_FAILED_COMMIT) > contract.loads[i].at)
+		if (!is_current &&
+		    trap_sprang_between(TRAP_FAILED_COMMIT, contract.loads[i].at - REACTION_MS * MS,
+					until))
 			continue;
 		if (is_current && now() > noticed(world.clock_advanced))
 			deadline -= contract.gained - after->gained;
