@@ -218,6 +218,7 @@ const UNBLOCKED = {
 	later_success: 'an equal write succeeded after it, as unique.hold allows',
 	repeat_window: 'the repeat window has passed, so an identical request runs',
 	repeated: 'an operator allowed a repeat, and it is now an operation of its own',
+	stopped_call: 'its user stopped the call, and a retry is sent after unique.hold',
 	tool_call: 'a tool call sent it, so its probe or the next identical call decides',
 	tool_error: 'the tool returned an error, and a retry is sent after unique.hold',
 };

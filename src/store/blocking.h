@@ -67,6 +67,9 @@ bool record_is_superseded(const struct store_operation *record);
 bool blocking_is_tool_error(const struct store_operation *record,
 			    const struct store_answer *answer);
 
+/* Likewise, but its user stopped it, and it got no response. Also reads reason_code. */
+bool record_is_stopped_call(const struct store_operation *record);
+
 enum { SHORT_HOLD_MS_MAX = 60 * 1000 };
 
 /* `action` may be NULL. */

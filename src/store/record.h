@@ -87,6 +87,7 @@ enum reason_code {
 	REASON_OTHER_AMOUNT = 4, /* the lookup found its business key with another amount */
 	REASON_TIMEOUT = 5, /* the upstream's `timeout` passed before its response was complete */
 	REASON_STOPPED = 6, /* its user stopped the tool call, at least as long ago as it had run */
+	REASON_JUST_STOPPED = 7, /* likewise, but more recently */
 };
 
 /* Who decided an operation's state. The numbers are stored; they never change. */

@@ -163,6 +163,8 @@ static const char *unblocked_text(struct str unblocked_by)
 		return "a tool call sent it, so its probe or the next identical call decides";
 	if (str_equal(unblocked_by, STR("tool_error")))
 		return "the tool returned an error, and a retry is sent after unique.hold";
+	if (str_equal(unblocked_by, STR("stopped_call")))
+		return "its user stopped the call, and a retry is sent after unique.hold";
 	return "the repeat window has passed, so an identical request runs";
 }
 

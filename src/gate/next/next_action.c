@@ -459,6 +459,9 @@ static enum next_exemption exemption_of(const struct next_facts *facts)
 {
 	const struct store_operation *write = facts->operation;
 
+	if (!write->blocks_nothing && record_is_stopped_call(write) &&
+	    action_has_short_hold(facts->policy.action))
+		return EXEMPT_STOPPED_CALL;
 	if (!write->blocks_nothing)
 		return record_is_left_to_client(write, facts->policy.action) ? EXEMPT_TOOL_ERROR
 									     : EXEMPT_NONE;

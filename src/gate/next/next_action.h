@@ -92,6 +92,7 @@ enum next_send {
 enum next_exemption {
 	EXEMPT_NONE,
 	EXEMPT_TOOL_ERROR,
+	EXEMPT_STOPPED_CALL,
 	EXEMPT_TOOL_CALL, /* a server sent it during one */
 	EXEMPT_LATER_SUCCESS,
 	EXEMPT_IDEMPOTENT,

@@ -410,8 +410,9 @@ void forward_settlement(struct forward *forward, struct str account, struct stor
 		command->operation.reason_code = REASON_UNCONFIRMED;
 	else if (forward->event == EVENT_LOST_SIGHT && forward->failure_code == NET_TIMEOUT)
 		command->operation.reason_code = REASON_TIMEOUT;
-	else if (forward->event == EVENT_LOST_SIGHT && forward->is_long_stopped)
-		command->operation.reason_code = REASON_STOPPED;
+	else if (forward->event == EVENT_LOST_SIGHT && forward->is_stopped)
+		command->operation.reason_code =
+			forward->is_long_stopped ? REASON_STOPPED : REASON_JUST_STOPPED;
 	if (forward->event == EVENT_SUCCEEDED && forward->facts.budget_id.len)
 		budget_hash(account, upstream_realm(policy_upstream(policy)),
 			    forward->facts.budget_id, &command->move.opens);

@@ -75,12 +75,12 @@ struct forward {
 
 	/* out: the transport's, once it is done */
 	enum rpc_result rpc;
-	bool has_error_class; /* `rpc` comes from a declared condition */
-	bool met_write;	      /* of a tool call: its server's HTTP write was a retry */
-	bool is_long_stopped; /* see REASON_STOPPED */
-	bool is_doubted;      /* left unknown by a redirect, a page or an error in a 2xx */
-	const char *failure;  /* why the response is missing, incomplete or doubted; or NULL */
-	const char *error;    /* the same in detail, for the log; or NULL */
+	bool has_error_class;		  /* `rpc` comes from a declared condition */
+	bool met_write;			  /* of a tool call: its server's HTTP write was a retry */
+	bool is_stopped, is_long_stopped; /* see REASON_STOPPED */
+	bool is_doubted;     /* left unknown by a redirect, a page or an error in a 2xx */
+	const char *failure; /* why the response is missing, incomplete or doubted; or NULL */
+	const char *error;   /* the same in detail, for the log; or NULL */
 	enum net_failure failure_code; /* of a missing or incomplete response */
 	int http_status;	       /* of a remote MCP server; or 0 */
 	int64_t duration_us;

@@ -21,7 +21,8 @@ static void finish(struct mcp_call *call, enum sending sending, const char *fail
 	forward->failure = forward->error = failure;
 	forward->met_write = call->rpc.enclosing.met_write;
 	forward->duration_us = env_monotonic_us(forward->env) - call->sent_us;
-	forward->is_long_stopped = failure && call->rpc.stop_us &&
+	forward->is_stopped = failure && call->rpc.is_stopped;
+	forward->is_long_stopped = call->rpc.stop_us &&
 				   forward->duration_us >= 2 * (call->rpc.stop_us - call->sent_us);
 	if (call->rpc.retry_after_s > 0)
 		forward->retry_after_s = call->rpc.retry_after_s;

@@ -57,7 +57,7 @@ bool record_is_superseded(const struct store_operation *record)
 	       record->origin.flags & BLOCKING_SUPERSEDED;
 }
 
-static bool may_have_tool_error(const struct store_operation *record)
+static bool is_call_under_hold(const struct store_operation *record)
 {
 	return record->state == STATE_UNKNOWN && record->has_hold && !record->is_asked &&
 	       str_equal(record->method, STR(TOOL_CALL_METHOD));
@@ -65,10 +65,16 @@ static bool may_have_tool_error(const struct store_operation *record)
 
 bool blocking_is_tool_error(const struct store_operation *record, const struct store_answer *answer)
 {
-	return may_have_tool_error(record) && answer->is_kept &&
+	return is_call_under_hold(record) && answer->is_kept &&
 	       (answer->status == MCP_STORED_TOOL_ERROR || answer->status == MCP_STORED_RPC_ERROR ||
 		answer->status == MCP_STORED_REJECTION ||
 		answer->status == MCP_STORED_RESULT); /* stored only with "ok": false */
+}
+
+bool record_is_stopped_call(const struct store_operation *record)
+{
+	return is_call_under_hold(record) && (record->reason_code == REASON_STOPPED ||
+					      record->reason_code == REASON_JUST_STOPPED);
 }
 
 int ledger_read_tool_error(struct ledger *ledger, struct store_operation *record)
@@ -77,7 +83,7 @@ int ledger_read_tool_error(struct ledger *ledger, struct store_operation *record
 	bool is_sealed;
 	int r = 0;
 
-	if (may_have_tool_error(record))
+	if (is_call_under_hold(record))
 		r = ledger->rows->answer_get(ledger, id_op(&record->id), &answer, &is_sealed);
 	record->has_tool_error = r == 0 && blocking_is_tool_error(record, &answer);
 	return MIN(r, 0);

@@ -47,14 +47,15 @@ static int read_running(struct ledger *ledger, const struct store_command *comma
 	return record->job.accepted_ms || record->owner != ledger->owner ? STORE_LOST : 0;
 }
 
-/* A tool's error that needs no operator is not notified, even if `hold` is raised later. */
+/* A tool call that needs no operator is not notified, even if `hold` is raised later. */
 static int notify_settled(struct ledger *ledger, struct store_command *command,
 			  struct store_operation *record, const struct ledger_rule *rule)
 {
 	record->has_hold = rule->flags & RULE_HAS_HOLD;
 	record->is_asked = rule->flags & RULE_APPROVAL;
 	command->operation.has_tool_error = blocking_is_tool_error(record, &command->move.answer);
-	return command->operation.has_tool_error && command->move.has_short_hold
+	return (command->operation.has_tool_error || record_is_stopped_call(record)) &&
+			       command->move.has_short_hold
 		       ? 0
 		       : ledger_notify_unknown(ledger, record);
 }

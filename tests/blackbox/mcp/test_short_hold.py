@@ -1,15 +1,17 @@
-"""A tool's error needs no operator while the loaded `hold` is at most a minute."""
+"""A tool's error or a stopped call needs no operator while the loaded `hold` is at most a minute."""
 import json
 import os
 import signal
 
 import pytest
 
+from harness.clock import Clock
 from harness.mcp import Client, Host, operation, outcome
 from harness.upstream import Upstream
 from harness.waiting import eventually
 
 from .approvals import approve
+from .test_waiting import cancel
 
 ERROR = {'result': {'isError': True, 'content': [{'type': 'text', 'text': 'not_in_channel'}]}}
 RPC_ERROR = {'error': {'code': -32603, 'message': 'fetch failed'}}
@@ -105,6 +107,25 @@ def test_approved_call_stays_listed(host: Host) -> None:
     eventually(lambda: listed(host, '--state', 'unknown') == [id])
     client.call(to='ann', reply=ERROR)
     assert listed(host, '--needs-operator') == [id] and host.effects() == 2
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('hold, ran', [('0s', 0), ('0s', 200), ('10m', 0)])
+def test_stopped_call_needs_no_operator(host: Host, clock: Clock, hold: str, ran: int) -> None:
+    """The server never responds to it, and the next call makes it unknown."""
+    host.use(clock)
+    client = connect(host, hold)
+    first = client.begin(silent=1)
+    eventually(host.effects)
+    clock.advance(ran)
+    cancel(client, first, 'User pressed Stop')
+    eventually((host.home / 'stopped').exists)
+    clock.advance(60)
+    client.begin(silent=1)
+    [id] = eventually(lambda: listed(host, '--state', 'unknown'))
+    is_listed = hold == '10m'
+    assert (listed(host, '--needs-operator'), asks_for_operator(host)) == ([id] * is_listed, is_listed)
+    assert ('its user stopped the call' in ' '.join(host.run('op', 'show', id).stdout.split())) != is_listed
 
 
 def test_only_a_lost_response_is_alerted_logged_and_notified(host: Host, start_gate, upstream: Upstream,
