@@ -699,8 +699,11 @@ mcp:
       # After that the gateway no longer relies on it to resend. Range: 1s to forever.
       # Default: 24h.
       # for: 24h
-      # Resends a write only when its client retries, never in the background.
-      # only_on_retry: false
+      # With `true`, only its client's retry resends a write. With `false`, the gateway also
+      # resends it in the background, even if its client has made it again. If unset, it
+      # does so only under `by` or `per: task`, or for an approved or queued write. It also
+      # applies to the upstream's downstream_key and to `same_marker`.
+      # only_on_retry: true
     # probe:
       # A GET that finds a write whose outcome is unknown, such as
       # /payments?invoice={invoice_id}. Placeholders are {name} for a field or route

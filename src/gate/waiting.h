@@ -33,9 +33,10 @@ struct waiting_room {
 
 struct waiter {
 	struct operation_id id;
-	struct str credential; /* by which its caller was let in; set before it enters */
-	uint64_t account;      /* fair_account(); set before it enters */
-	int64_t environment;   /* of its action's probe command, or 0; set before it enters */
+	struct str credential;	  /* by which its caller was let in; set before it enters */
+	uint64_t account;	  /* fair_account(); set before it enters */
+	int64_t environment;	  /* of its action's probe command, or 0; set before it enters */
+	atomic_bool wants_resend; /* it is a write, and its client has not left */
 	void (*woken)(struct waiter *waiter); /* moved, or the time is up; on its own loop */
 	void (*left)(struct waiter *waiter);  /* after waiting_leave(): its memory is free to go */
 	/* Set before it sits, to be woken by other gateways' changes too. */

@@ -35,6 +35,9 @@ static void on_eof(struct connection *connection)
 		connection_close(connection);
 	else if (connection->exchange && connection->exchange->is_switched)
 		connection_pump_soon(connection);
+	else if (connection->exchange && connection->exchange->events &&
+		 connection->exchange->events->input_ended)
+		connection->exchange->events->input_ended(connection->exchange);
 }
 
 /* More is read than can be understood now. A head is bounded by its own limit. */

@@ -108,6 +108,8 @@ struct exchange_events {
 	void (*data_end)(struct exchange *exchange, const struct http_refusal *refusal);
 	/* What was written has left for the socket: there is room again. May be NULL. */
 	void (*drained)(struct exchange *exchange);
+	/* The client has closed its side, so it has most likely gone. May be NULL. */
+	void (*input_ended)(struct exchange *exchange);
 	/* The client has gone before the end. May be NULL. */
 	void (*gone)(struct exchange *exchange);
 	/* The answer is over. */

@@ -23,7 +23,7 @@ static void check_exclusions(struct reading *reading, const struct action_draft 
 		reject(reading, draft,
 		       "cannot be combined with a downstream_key of the action, its upstream or "
 		       "its profile",
-		       "remove finish: the upstream deduplicates, so a resend is already safe");
+		       "remove finish, and set downstream_key.only_on_retry: false");
 	if (action->rejects_repeat != REJECTS_NO_REPEAT)
 		reject(reading, draft,
 		       "cannot be combined with rejects_repeat of the action or its profile",

@@ -321,18 +321,18 @@ void check_upstream_keys(struct reading *reading)
 static void take_upstream_key(const struct settings *settings, struct action *action)
 {
 	const struct settings_upstream *upstream;
+	struct rule_downstream_key *key = &action->downstream_key;
 
-	action->downstream_key = (struct rule_downstream_key){0};
+	key->for_ms = 0;
 	if (action->upstream >= settings->upstream_count || action->is_natural)
 		return;
 	upstream = &settings->upstreams[action->upstream];
 	if (upstream->downstream_key.len &&
-	    (!upstream->has_profile_key || str_equal(action->method, STR("POST"))))
-		action->downstream_key = (struct rule_downstream_key){
-			.header = upstream->downstream_key,
-			.for_ms = upstream->downstream_key_ms,
-			.is_profiles = upstream->has_profile_key,
-		};
+	    (!upstream->has_profile_key || str_equal(action->method, STR("POST")))) {
+		key->header = upstream->downstream_key;
+		key->for_ms = upstream->downstream_key_ms;
+		key->is_profiles = upstream->has_profile_key;
+	}
 }
 
 /* The key is the user's if the user names its header or field, but not for a lifetime alone. */
@@ -378,15 +378,25 @@ static void check_key_from(struct reading *reading, const struct action_draft *d
 			   key->field.len ? "downstream_key.field" : "inbox");
 }
 
-/* Its own, or its upstream's. */
+bool draft_has_own_key(const struct action_draft *draft)
+{
+	const struct node *node = node_at(draft->key->value, "downstream_key");
+
+	return node && !(node->count == 1 && draft_gives(draft, "downstream_key.only_on_retry"));
+}
+
+/* Its own, or its upstream's. `only_on_retry` also applies to the latter, and to rejects_repeat. */
 static void check_downstream_key(struct reading *reading, struct action_draft *draft)
 {
 	struct rule_downstream_key *key = &draft->action.downstream_key;
 	const struct node *node = node_at(draft->key->value, "downstream_key");
 
-	if (!node) {
+	key->resends_without_client =
+		draft_gives(draft, "downstream_key.only_on_retry") && !key->is_retry_only;
+	if (!draft_has_own_key(draft)) {
 		take_upstream_key(reading->settings, &draft->action);
-		return;
+		if (!node || key->header.len || draft->action.rejects_repeat == REJECTS_SAME_MARKER)
+			return;
 	}
 	note_key_source(draft);
 	if (draft_gives(draft, "downstream_key.from"))

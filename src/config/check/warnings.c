@@ -123,7 +123,7 @@ static void warn_of_action(struct reading *reading, const struct action_draft *d
 			action->name.at);
 	warn_of_scope(reading, draft, "lock", scope_fix);
 	warn_of_scope(reading, draft, "budget", "use accounts.from: key, jwt or header");
-	if (draft_gives(draft, "downstream_key") && !draft_gives(draft, "downstream_key.for"))
+	if (draft_has_own_key(draft) && !draft_gives(draft, "downstream_key.for"))
 		reading_warn(
 			reading, draft_place(draft, "downstream_key"),
 			"set downstream_key.for to the key lifetime that the upstream documents",

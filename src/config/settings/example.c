@@ -195,7 +195,7 @@ static const struct example_line action_lines[] = {
 	{2, "downstream_key:", "downstream_key"},
 	{3, "header: Idempotency-Key", "downstream_key.header"},
 	{3, "for: 24h", "downstream_key.for"},
-	{3, "only_on_retry: false", "downstream_key.only_on_retry"},
+	{3, "only_on_retry: true", "downstream_key.only_on_retry"},
 	{2, "probe:", NULL},
 	{3, "get: \"/v1/payments?reference={downstream_key}\"", "probe.get"},
 	{3, "found:", NULL},

@@ -249,6 +249,9 @@ struct place draft_place(const struct action_draft *draft, const char *path);
 /* Does the file say it? */
 bool draft_gives(const struct action_draft *draft, const char *path);
 
+/* It gives more of downstream_key than only_on_retry. */
+bool draft_has_own_key(const struct action_draft *draft);
+
 /* Was its value reported? Then nothing is said of what follows from it. */
 bool draft_is_refused(const struct action_draft *draft, const char *path);
 

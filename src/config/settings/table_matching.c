@@ -175,8 +175,11 @@ const struct setting setting_matching_rows[] = {
 	{.name = ACTION_PREFIX "downstream_key.only_on_retry",
 	 .kind = KIND_BOOL,
 	 .at = IN_ACTION(action.downstream_key.is_retry_only),
-	 .example = "false",
-	 .help = "Resends a write only when its client retries, never in the background."},
+	 .example = "true",
+	 .help = "With `true`, only its client's retry resends a write. With `false`, the gateway "
+		 "also resends it in the background, even if its client has made it again. If "
+		 "unset, it does so only under `by` or `per: task`, or for an approved or queued "
+		 "write. It also applies to the upstream's downstream_key and to `same_marker`."},
 	{.name = ACTION_PREFIX "rejects_repeat",
 	 .kind = KIND_CHOICE,
 	 .at = IN_ACTION(action.rejects_repeat),

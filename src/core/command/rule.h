@@ -134,8 +134,9 @@ struct rule_downstream_key {
 	int64_t for_ms;	    /* how long after the first sending the service still knows it */
 	int from;	    /* enum key_from */
 	bool is_retry_only; /* the write is resent only when its client retries */
-	bool is_profiles;   /* a profile declares it: see gate/profile_key.h */
-	bool omits_marker;  /* and the action's marker too, which is then not sent */
+	bool resends_without_client; /* the file says `only_on_retry: false` */
+	bool is_profiles;	     /* a profile declares it: see gate/profile_key.h */
+	bool omits_marker;	     /* and the action's marker too, which is then not sent */
 };
 
 /* The numbers of these three are stored with operations; they never change. */

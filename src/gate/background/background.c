@@ -162,18 +162,25 @@ static void take_environment(void *context, const struct waiter *waiter)
 		wanted->environment = waiter->environment;
 }
 
+struct waiter_search {
+	const struct operation_id *id;
+	enum waiter_kind found;
+};
+
 static void find_waiter(void *context, const struct waiter *waiter)
 {
-	const struct operation_id **wanted = context;
+	struct waiter_search *search = context;
 
-	if (*wanted && operation_id_equal(&waiter->id, *wanted))
-		*wanted = NULL;
+	if (search->found != WAITER_FOR_RESEND && operation_id_equal(&waiter->id, search->id))
+		search->found = waiter->wants_resend ? WAITER_FOR_RESEND : WAITER_FOR_RESULT;
 }
 
-bool background_has_waiter(struct background *background, const struct operation_id *id)
+enum waiter_kind background_waiter(struct background *background, const struct operation_id *id)
 {
-	waiting_visit(&background->gate->waiting, find_waiter, (void *)&id);
-	return id == NULL;
+	struct waiter_search search = {id, NO_WAITER};
+
+	waiting_visit(&background->gate->waiting, find_waiter, &search);
+	return search.found;
 }
 
 struct generation *background_probing_generation(struct background *background,

@@ -197,8 +197,9 @@ static inline uint32_t background_random(const struct background *background)
 void background_ask(struct background *background, struct generation *generation, struct ask *ask);
 void background_asked(struct background *background, struct ask *ask);
 
-/* Whether a request of this gateway waits for the operation. */
-bool background_has_waiter(struct background *background, const struct operation_id *id);
+/* Who waits for the operation at this gateway. A later kind counts before an earlier. */
+enum waiter_kind { NO_WAITER, WAITER_FOR_RESULT, WAITER_FOR_RESEND };
+enum waiter_kind background_waiter(struct background *background, const struct operation_id *id);
 
 /* It waits for something that the configuration does not have (any more): say so, within bounds. */
 void background_warn(struct background *background, const struct store_operation *operation,

@@ -522,7 +522,7 @@ static struct store_finish finish_of(const struct errand *errand)
 				 operation->sent_ms == operation->updated_ms,
 		.was_not_sent = errand->stays_unknown,
 		.has_waiter = may_end && operation->is_version_2 &&
-			      background_has_waiter(background_of(errand), &operation->id),
+			      background_waiter(background_of(errand), &operation->id) != NO_WAITER,
 	};
 }
 

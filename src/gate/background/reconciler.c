@@ -165,6 +165,7 @@ static struct next_facts facts_of(const struct trial *trial)
 		.probe_age_ms = trial->ask.freshness.age_ms,
 		.finish_end = trial->stop,
 		.must_not_send = background->is_draining || trial->throttled_ms,
+		.has_waiting_client = trial->has_waiting_client,
 		.gained_ms = steps_since(&background->steps, operation->updated_ms) - skipped_ms,
 		.trusted_ms = background->steps.trusted_ms - skipped_ms,
 		.lost_ms = steps_lost_since(&background->steps, operation->sent_ms),
@@ -409,8 +410,9 @@ struct store_command *trial_command(struct trial *trial, enum store_kind kind, s
 			.checks_all_tenants = has_command(trial),
 			.key_term = trial->is_hit_ambiguous ? trial->key_term : 0,
 		};
-	trial->move.finish.has_waiter = kind == STORE_MOVE && operation->is_version_2 &&
-					background_has_waiter(trial->background, &operation->id);
+	trial->move.finish.has_waiter =
+		kind == STORE_MOVE && operation->is_version_2 &&
+		background_waiter(trial->background, &operation->id) != NO_WAITER;
 	trial->move.operation.job = operation->job;
 	if (trial->ask.facts.job_state.len)
 		trial->move.operation.job.state = trial->ask.facts.job_state;
@@ -549,9 +551,12 @@ static void wait_for(struct trial *trial, const struct next_facts *facts,
 /* Carries out next_action(). */
 static void act(struct trial *trial, enum probe_result probe)
 {
-	struct next_facts facts = facts_of(trial);
+	struct next_facts facts;
 	struct next_action next;
 
+	trial->has_waiting_client =
+		background_waiter(trial->background, &trial->id) == WAITER_FOR_RESEND;
+	facts = facts_of(trial);
 	facts.probe = probe;
 	next = next_action(&facts);
 	trial->is_hit_ambiguous = trial->is_hit_new = false;

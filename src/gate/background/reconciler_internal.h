@@ -18,11 +18,12 @@ struct trial {
 	struct list link; /* among the background's */
 	struct background *background;
 	struct operation_id id;
-	bool is_wished;	      /* by a caller; else it was due */
-	bool is_awaited;      /* by a caller who came after it had begun */
-	bool only_probes;     /* see background_probe() */
-	int64_t throttled_ms; /* Unix time at which the Retry-After of a probe ends; or 0 */
-	struct lane *lane;    /* whose room it has; NULL: it has none yet */
+	bool is_wished;		 /* by a caller; else it was due */
+	bool is_awaited;	 /* by a caller who came after it had begun */
+	bool only_probes;	 /* see background_probe() */
+	bool has_waiting_client; /* when its last step was chosen */
+	int64_t throttled_ms;	 /* Unix time at which the Retry-After of a probe ends; or 0 */
+	struct lane *lane;	 /* whose room it has; NULL: it has none yet */
 	struct generation *generation;
 	struct store_command found; /* the find; what it brought is read until the end */
 	struct arena mem;	    /* of the find */

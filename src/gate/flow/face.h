@@ -124,6 +124,8 @@ void flow_begin(struct request *request);
 
 /* The client has gone. That ends its waiting, never its write. */
 void flow_gone(struct request *request);
+/* From now on, has_left() is true. */
+void flow_left(struct request *request);
 void flow_drained(struct request *request);
 void flow_delivered(struct request *request, enum delivery delivery);
 

@@ -104,8 +104,14 @@ static void run_from(struct request *request, enum step next)
 
 /* What the face tells wakes the step that waits for it. */
 
+void flow_left(struct request *request)
+{
+	request->waiter.wants_resend = false;
+}
+
 void flow_gone(struct request *request)
 {
+	flow_left(request);
 	request->is_gone = true;
 	/* A protected operation goes on; only one that merely waits for another's end stops. */
 	if (request->step == STEP_WAIT && request->is_waiting)

@@ -7,11 +7,12 @@
  * what it then finds is its answer. Where that is found by the look before it sits down, it
  * is still in the room while it is answered, and leaves in step_90_finish.
  */
+#include "gate/flow/declared/promise.h"
 #include "gate/flow/request.h"
 
 #include <sys/param.h>
 
-enum { RESUMED_WAIT_MS = 2000 };
+enum { RESUMED_WAIT_MS = 2000, RESEND_SPARE_MS = 1000 };
 
 static void woken(struct waiter *waiter)
 {
@@ -56,6 +57,13 @@ void step_wait_for_resumed(struct request *request)
 			MAX(request->wait_until_ms, request->loop->now_ms + wait_ms);
 }
 
+/* Its client may have closed only its sending side, so it gets one resend in any case. */
+static bool is_fresh_retry(const struct request *request)
+{
+	return request->step == STEP_FIND_OUT && request->reconciliation == RECONCILE_ASKED &&
+	       !request->has_waited && !request->is_gone;
+}
+
 bool step_wait_enter(struct request *request)
 {
 	const struct action *action = request->policy.action;
@@ -64,6 +72,7 @@ bool step_wait_enter(struct request *request)
 		request->waiter.environment = action->probe.command->environment;
 	request->waiter.credential = request->input.caller.credential;
 	request->waiter.account = request->share;
+	request->waiter.wants_resend = is_fresh_retry(request) || !request_has_left(request);
 	request->waiter.woken = woken;
 	request->waiter.left = left;
 	if (!waiting_enter(&request->worker->gate->waiting, &request->waiter, request->loop,
@@ -83,12 +92,24 @@ enum step step_wait_leave(struct request *request)
 	return FLOW_WAITS;
 }
 
+/* Another gateway may take the due resend. It sees no client, so it drops that without a sign. */
+static int64_t next_look_ms(const struct request *request)
+{
+	const struct store_operation *write = &request->command.operation;
+	int64_t due_in_ms = write->due_ms - env_wall_ms(request->loop->env);
+
+	if (write->state != STATE_UNKNOWN || !record_is_scheduled(write) ||
+	    !promise_next_action(request, *write).awaits_resend_by_retry)
+		return remaining_ms(request);
+	return MIN(remaining_ms(request), MAX(due_in_ms, 0) + RESEND_SPARE_MS);
+}
+
 enum step step_wait_start(struct request *request)
 {
 	request->has_waited = true;
 	if (request->waiter_state) {
 		request->waiter.seen_state = request->result.state;
-		waiting_sit(&request->waiter, remaining_ms(request));
+		waiting_sit(&request->waiter, next_look_ms(request));
 		if (request->face->on_wait)
 			request->face->on_wait(request);
 		return FLOW_WAITS;

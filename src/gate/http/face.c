@@ -213,6 +213,11 @@ static void client_gone(struct exchange *exchange)
 	flow_gone(exchange->owner);
 }
 
+static void client_left(struct exchange *exchange)
+{
+	flow_left(exchange->owner);
+}
+
 static void answer_finished(struct exchange *exchange, enum delivery delivery)
 {
 	flow_delivered(exchange->owner, delivery);
@@ -226,6 +231,7 @@ static void answer_drained(struct exchange *exchange)
 static const struct exchange_events exchange_events = {
 	.collected = body_collected,
 	.drained = answer_drained,
+	.input_ended = client_left,
 	.gone = client_gone,
 	.finished = answer_finished,
 };

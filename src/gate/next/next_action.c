@@ -16,10 +16,7 @@
 #include "base/err.h"
 #include "core/fingerprint/header_digests.h"
 #include "core/rules/downstream_key.h"
-#include "core/rules/inquiry.h"
 #include "core/rules/recovery_record.h"
-#include "core/token.h"
-#include "gate/caller/random_key.h"
 #include "gate/problem.h"
 #include "gate/profile_key.h"
 #include "gate/project.h"
@@ -46,6 +43,7 @@ static void advise_operator(const struct next_facts *facts, struct next_action *
 static enum next_exemption exemption_of(const struct next_facts *facts);
 static bool was_rejected(const struct next_facts *facts);
 static bool relies_on_key(const struct next_facts *facts);
+static bool is_left_to_retry(const struct next_facts *facts);
 
 struct next_action next_action(const struct next_facts *facts)
 {
@@ -113,17 +111,34 @@ static bool is_sent_after_hold(const struct next_facts *facts)
 	return next_hold_end_ms(&facts->policy, write) != 0;
 }
 
+/* The facts of the attempt that its client's retry would start. */
+static struct next_facts retry_attempt(const struct next_facts *facts)
+{
+	struct next_facts retry = *facts;
+
+	retry.trigger = TRIGGER_RETRY;
+	retry.has_waiting_client = true;
+	return retry;
+}
+
+static bool retry_may_resend(const struct next_facts *facts)
+{
+	const struct next_facts retry = retry_attempt(facts);
+
+	return next_may_resend(&retry) || next_may_resend_after_probe(&retry);
+}
+
 /* The gateway never resends these by itself, so a client that only polls would wait for ever. */
 static bool is_sent_by_retry(const struct next_facts *facts)
 {
 	const struct store_operation *write = facts->operation;
-	struct next_facts retry = *facts;
+	const struct next_facts retry = retry_attempt(facts);
 
 	if (write->blocks_nothing && blocking_of(write).kind == BLOCKING_IDEMPOTENT)
 		return true; /* the identical request, which had no key */
-	retry.trigger = TRIGGER_RETRY;
-	return (policy_is_natural(&facts->policy) || policy_is_keyed(&facts->policy)) &&
-	       !write->job.accepted_ms && next_may_resend(&retry);
+	if (policy_is_natural(&facts->policy) || policy_is_keyed(&facts->policy))
+		return !write->job.accepted_ms && next_may_resend(&retry);
+	return is_left_to_retry(facts);
 }
 
 static struct next_action step_of_unknown(const struct next_facts *facts)
@@ -387,6 +402,8 @@ static int64_t recovery_ms(const struct next_facts *facts)
 	if (relies_on_key(facts) && !is_taken && !write->job.accepted_ms &&
 	    (is_scheduled || write->epoch > 1))
 		return next_ms;
+	if (is_left_to_retry(facts))
+		return next_ms;
 	if (!is_scheduled || !action || !action->probe.get.len)
 		return asked_ms > 0 ? next_ms : -1;
 	if (is_taken || !action_can_prove_absence(action))
@@ -437,11 +454,9 @@ static enum advice advice_of(const struct next_facts *facts, enum next_step step
 
 static void advise_client(const struct next_facts *facts, struct next_action *next)
 {
-	struct next_facts retry = *facts;
-
-	retry.trigger = TRIGGER_RETRY;
-	next->retry_may_resend = facts->operation->state == STATE_UNKNOWN &&
-				 (next_may_resend(&retry) || next_may_resend_after_probe(&retry));
+	next->retry_may_resend =
+		facts->operation->state == STATE_UNKNOWN && retry_may_resend(facts);
+	next->awaits_resend_by_retry = next->retry_may_resend && is_left_to_retry(facts);
 	next->advice = advice_of(facts, next->step);
 	next->recovery_ms = recovery_ms(facts);
 	if (is_sent_after_hold(facts))
@@ -583,28 +598,21 @@ static bool carries_key(const struct next_facts *facts)
 	       downstream_key_is_in_body(request->body, policy->downstream_key.field);
 }
 
-/* Was its key generated for one call, by the gateway or an SDK? */
-static bool has_generated_key(const struct next_facts *facts)
+/*
+ * May its client have made the write again, with another key or marker? Only a business key would
+ * show that. The client of an approved or queued write relies on the gateway instead.
+ */
+static bool may_be_replaced(const struct next_facts *facts)
 {
 	const struct store_operation *write = facts->operation;
+	const struct action *action = facts->policy.action;
 
-	if (str_starts_with(write->token, STR(KEYLESS_KEY_PREFIX)))
-		return recovery_record_read(write->probe).key_source != RECOVERY_KEY_CLIENTS;
-	return key_is_automatic(write->token) ||
-	       key_may_be_automatic(write->token, write->request
-							  ? http_line_value(write->request->headers,
-									    STR("User-Agent"))
-							  : facts->user_agent);
-}
-
-/*
- * Could its client's retry have another key or marker than a resend, so that both execute? It may
- * call again, perhaps directly or with a new access token. A run recognises such a retry.
- */
-static bool may_race_with_retry(const struct next_facts *facts)
-{
-	return has_generated_key(facts) && !facts->operation->is_dispatched &&
-	       !policy_upstream(&facts->policy)->is_implicit;
+	if (write->is_dispatched || write->is_asked ||
+	    (action && action->downstream_key.resends_without_client))
+		return false;
+	return !action || !(action->unique.count || action->unique.is_per_task) ||
+	       rule_is_by_idempotency_key(&action->unique) || write->is_per_content ||
+	       !write->has_declared_key;
 }
 
 /* Any write without an action may be an edit, also once the file has changed. */
@@ -619,11 +627,13 @@ static bool may_be_edit(const struct next_facts *facts)
 		header_digests_flags(write->header_digests) & HEADERS_SECTIONS);
 }
 
-static bool needs_retry(const struct next_facts *facts)
+/* Whether this attempt may resend, provided that the upstream would deduplicate it. */
+static bool is_resend_wanted(const struct next_facts *facts)
 {
-	return facts->policy.downstream_key.is_retry_only || facts->operation->is_stopped ||
-	       may_be_edit(facts) ||
-	       (profile_key_applies(&facts->policy) && may_race_with_retry(facts));
+	if (may_be_replaced(facts) && !facts->has_waiting_client)
+		return false;
+	return is_requested(facts) || !(facts->policy.downstream_key.is_retry_only ||
+					facts->operation->is_stopped || may_be_edit(facts));
 }
 
 static bool has_request_to_send(const struct next_facts *facts)
@@ -649,7 +659,7 @@ bool next_may_resend(const struct next_facts *facts)
 		       (!write->request ||
 			downstream_key_is_for(write->request->key_place, policy_service(&policy)));
 	profile_key_limit(&policy, write->request ? write->request->method : write->method);
-	return policy_has_downstream_key(&policy) && (is_requested(facts) || !needs_retry(facts)) &&
+	return policy_has_downstream_key(&policy) && is_resend_wanted(facts) &&
 	       carries_key(facts) &&
 	       time_add(time_add(facts->now_ms, facts->lost_ms), policy_timeout_ms(&policy)) <
 		       key_known_until_ms(facts);
@@ -664,12 +674,11 @@ bool next_may_resend_after_probe(const struct next_facts *facts)
 
 	if (!action || action->rejects_repeat == REJECTS_NO_REPEAT || !has_request_to_send(facts) ||
 	    write->is_followed || !recovery_record_read(write->probe).marker.len ||
-	    plan_question(&facts->policy, write, &unused))
+	    plan_question(&facts->policy, write, &unused) || !is_resend_wanted(facts))
 		return false;
 	return is_requested(facts) ||
-	       (action->rejects_repeat == REJECTS_SAME_MARKER && !write->is_stopped &&
-		!may_race_with_retry(facts) && write->epoch < MARKER_ATTEMPTS_MAX &&
-		age_ms < MARKER_RESENDS_FOR_MS);
+	       (action->rejects_repeat == REJECTS_SAME_MARKER &&
+		write->epoch < MARKER_ATTEMPTS_MAX && age_ms < MARKER_RESENDS_FOR_MS);
 }
 
 /* Did the upstream reject the last attempt, so that another would most likely fare the same? */
@@ -683,18 +692,32 @@ static bool was_rejected(const struct next_facts *facts)
 	       !forward_stored_invites_retry(&facts->policy, answer);
 }
 
-/*
- * Will its downstream key let a resend find out, without waiting for probe.settle? A 409 usually
- * means that the first attempt is still running.
- */
-static bool relies_on_key(const struct next_facts *facts)
+/* A 409 usually means that the first attempt is still running. */
+static bool may_resend_succeed(const struct next_facts *facts)
 {
 	const struct store_operation *write = facts->operation;
 
+	return write->epoch == 1 || write->answer.status == 409 || !was_rejected(facts);
+}
+
+/* Will its downstream key let a resend find out, without waiting for probe.settle? */
+static bool relies_on_key(const struct next_facts *facts)
+{
 	return policy_is_declared_write(&facts->policy) && key_known_until_ms(facts) &&
 	       time_add(facts->now_ms, policy_timeout_ms(&facts->policy)) <
 		       key_known_until_ms(facts) &&
-	       (write->epoch == 1 || write->answer.status == 409 || !was_rejected(facts));
+	       may_resend_succeed(facts);
+}
+
+/* A resend could decide this declared write, but only its client's retry starts one. */
+static bool is_left_to_retry(const struct next_facts *facts)
+{
+	const struct store_operation *write = facts->operation;
+
+	return policy_is_declared_write(&facts->policy) && !policy_is_natural(&facts->policy) &&
+	       (facts->policy.downstream_key.is_retry_only || may_be_replaced(facts)) &&
+	       !write->job.accepted_ms && !record_is_unconfirmed(write) &&
+	       may_resend_succeed(facts) && retry_may_resend(facts);
 }
 
 bool next_trusts_absence(const struct policy *policy, const struct store_operation *operation)
@@ -744,33 +767,6 @@ bool next_probe_may_decide(const struct next_facts *facts)
 bool next_keeps_late_probe(const struct store_operation *operation)
 {
 	return operation->tries && !has_search(operation);
-}
-
-bool plan_has_other_profile(const struct policy *policy, const struct store_operation *operation)
-{
-	struct str digest = recovery_record_read(operation->probe).profile;
-
-	return digest.len && !(policy->action && str_equal(digest, policy->action->profile_digest));
-}
-
-const char *plan_question(const struct policy *policy, const struct store_operation *operation,
-			  struct str *out_question)
-{
-	const struct recovery_record recovery = recovery_record_read(operation->probe);
-
-	if (plan_has_other_profile(policy, operation))
-		return "the profile was changed after the request was sent";
-	if (!recovery.question.len && recovery.unmarked.len)
-		return "the request could not carry the marker that the probe searches for";
-	/* A probe that follows a job proves no absence, so it may ask at the new address. */
-	if (operation->job.accepted_ms &&
-	    inquiry_unmark(&policy->action->probe, policy_upstream(policy)->former_service,
-			   recovery.question, out_question))
-		return NULL;
-	if (!inquiry_unmark(&policy->action->probe, policy_service(policy), recovery.question,
-			    out_question))
-		return "the probe or its upstream was changed after the request was sent";
-	return NULL;
 }
 
 int64_t finish_deadline_ms(const struct action *action, const struct store_operation *write)

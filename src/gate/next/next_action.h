@@ -31,20 +31,20 @@ enum probe_result {
 struct next_facts {
 	struct policy policy;
 	const struct store_operation *operation;
-	struct str user_agent; /* stands in for operation->request, if that was not read */
 	int64_t now_ms;
 	bool expects_late_probe; /* it has no stored search, but the reconciler will derive one */
 
 	/* Only the reconciler has these. */
 	enum next_trigger trigger;
 	enum probe_result probe;
-	int64_t probed_ms;	/* when the probe began */
-	int64_t probe_age_ms;	/* how old a cache said its response was */
-	const char *finish_end; /* why `finish` must end; or NULL */
-	bool must_not_send;	/* the gateway is stopping, or the probe was rate-limited */
-	int64_t gained_ms;	/* the clock was set forward by this since it became unknown */
-	int64_t lost_ms;	/* and back by this since it was first sent */
-	int64_t trusted_ms;	/* see struct steps */
+	int64_t probed_ms;	 /* when the probe began */
+	int64_t probe_age_ms;	 /* how old a cache said its response was */
+	const char *finish_end;	 /* why `finish` must end; or NULL */
+	bool must_not_send;	 /* the gateway is stopping, or the probe was rate-limited */
+	bool has_waiting_client; /* a request for the write, not a status query */
+	int64_t gained_ms;	 /* the clock was set forward by this since it became unknown */
+	int64_t lost_ms;	 /* and back by this since it was first sent */
+	int64_t trusted_ms;	 /* see struct steps */
 };
 
 enum next_step {
@@ -139,7 +139,8 @@ struct next_action {
 	enum advice advice;
 	int advice_after_s;
 	int64_t recovery_ms; /* if unknown: how long until a retry gets further; -1: it does not */
-	bool retry_may_resend; /* if unknown: the attempt that a retry starts may resend it */
+	bool retry_may_resend;	     /* if unknown: the attempt that a retry starts may resend it */
+	bool awaits_resend_by_retry; /* and that may decide it, and the gateway starts no other */
 
 	/* For an operator. */
 	bool needs_operator;

@@ -18,7 +18,7 @@ ACTIONS = {
              'unique': {'by': ['repo', 'title'], 'ignore_case': ['repo'], 'scope': 'global', 'for': '1d'}},
     'refund': {'route': 'POST /refund', 'fields': {'n': {'type': 'integer'}}, 'approval': {'when': 'always'}},
     'brief': {'route': 'POST /brief', 'retention': '1s', 'response': {'reference': '/id'}},
-    'keyed': {'route': 'POST /keyed', 'downstream_key': 'Idempotency-Key'},
+    'keyed': {'route': 'POST /keyed', 'downstream_key': {'header': 'Idempotency-Key', 'only_on_retry': False}},
 }
 TRACE = '4bf92f3577b34da6a3ce929d0e0e4736'
 BULK = '/api/operations/resolve'

@@ -31,7 +31,7 @@ ACTIONS = {
     'env': {'route': 'POST /env', 'fields': {'name': needed(), 'value': needed()}, 'summary': 'Set {name} to {value}'},
     'probed': {'route': 'POST /probed', 'fields': {'name': needed()}, 'probe': PROBE},
     'brief': {'route': 'POST /brief', 'fields': {'name': needed()}, 'probe': {**PROBE, 'give_up': '1s'}},
-    'keyed': {'route': 'POST /keyed', 'downstream_key': 'Idempotency-Key'},
+    'keyed': {'route': 'POST /keyed', 'downstream_key': {'header': 'Idempotency-Key', 'only_on_retry': False}},
     'queued': {'route': 'POST /queued', 'dispatch': 'outbox'},
 }
 both_formats = pytest.mark.parametrize('chat', ['slack', 'ntfy'], indirect=True)

@@ -71,9 +71,10 @@ def test_a_linear_issue_is_resent_and_ends_as_its_real_result(linear, upstream, 
     assert set(states) == {'unknown', 'completed'}
 
 
-def test_a_linear_issue_is_resent_without_its_client(linear, upstream, number):
+def test_a_lost_linear_issue_is_resent_for_its_retry(linear, upstream, number):
     api = LinearIssues(upstream, '/graphql', LOST_REQUEST)
-    linear.wait_state(create_issue(linear, number, f'key-{number}').operation, 'completed', account=f'Bearer {number}')
+    first, retry = (create_issue(linear, number, f'key-{number}') for _ in range(2))
+    assert (first.state, retry.operation, retry.state) == ('unknown', first.operation, 'completed')
     assert len(api.items) == 1
 
 

@@ -159,7 +159,8 @@ def test_upstreams_key_recovers_a_lost_response(start_gate, upstream, default):
 @pytest.mark.parametrize('default', UPSTREAM_KEYS)
 @pytest.mark.parametrize('later', ['keyed', 'record'])
 def test_no_background_resend_undoes_a_later_edit(start_gate, upstream, default, later):
-    settings = {'default': default, 'actions': {'pay': {'route': 'POST /pay'}}}
+    settings = {'default': default, 'actions': {'pay': {'route': 'POST /pay',
+                                                        'downstream_key': {'only_on_retry': False}}}}
     gate = start_gate(None, file(upstream, **settings))
     customer = '/v1/customers/cus_1'
     upstream.plan(customer, answer(503, works=False))

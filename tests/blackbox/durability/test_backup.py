@@ -25,7 +25,7 @@ from harness.witness import Anchor
 ACTIONS = {
     'locked': {'route': 'POST /locked', 'fields': {'env': needed()}, 'lock': {'on': ['env'], 'fencing': 'X-Fence'}},
     'tool': {'route': 'POST /tool', 'fields': {'env': needed()}, 'unique': {'by': ['env']}},
-    'keyed': {'route': 'POST /keyed', 'downstream_key': 'Idempotency-Key'},
+    'keyed': {'route': 'POST /keyed', 'downstream_key': {'header': 'Idempotency-Key', 'only_on_retry': False}},
     'approved': {'route': 'POST /approved', 'fields': {'n': {'type': 'integer'}}, 'approval': {'when': 'always'}},
 }
 

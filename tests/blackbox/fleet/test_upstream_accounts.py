@@ -113,7 +113,7 @@ def test_a_removed_accounts_pending_writes_are_not_sent(start, api):
     # Shows that an approved write fails, and that an unknown one stays unknown until the account is back.
     proxy = start(threads=1, default={'accounts': ['payroll']}, client_mode='native', actions={
         'pay': {'route': 'POST /pay', 'approval': {'when': 'always'}},
-        'bill': {'route': 'POST /bill', 'downstream_key': 'Idempotency-Key'}})
+        'bill': {'route': 'POST /bill', 'downstream_key': {'header': 'Idempotency-Key', 'only_on_retry': False}}})
     gate, agent, hold = proxy.gate, proxy.agent('payroll'), Hold()
     agent.send('/pay', {'Idempotency-Key': 'a'})
     api.plan('/bill', held(hold, drop()))

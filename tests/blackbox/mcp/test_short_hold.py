@@ -12,6 +12,7 @@ from harness.waiting import eventually
 
 from .approvals import approve
 from .test_waiting import cancel
+from .test_waiting import connect as connect_to_slow_server
 
 ERROR = {'result': {'isError': True, 'content': [{'type': 'text', 'text': 'not_in_channel'}]}}
 RPC_ERROR = {'error': {'code': -32603, 'message': 'fetch failed'}}
@@ -114,7 +115,7 @@ def test_approved_call_stays_listed(host: Host) -> None:
 def test_stopped_call_needs_no_operator(host: Host, clock: Clock, hold: str, ran: int) -> None:
     """The server never responds to it, and the next call makes it unknown."""
     host.use(clock)
-    client = connect(host, hold)
+    client = connect_to_slow_server(host, action={'unique': {'per': 'content', 'hold': hold}}, mcp={'wait': '5m'})
     first = client.begin(silent=1)
     eventually(host.effects)
     clock.advance(ran)

@@ -162,7 +162,7 @@ def test_a_retry_in_other_bytes_is_what_is_sent_again(start_gate, token, account
     upstream.plan(PATH, drop())
     lost = gate.post(PATH, token, account=account, body=two, headers=MEDIA)
     assert lost.slug == 'outcome-unknown', lost
-    gate.wait_state(lost.operation, 'completed', account=account)
+    assert gate.post(PATH, token, account=account, body=one, headers=MEDIA).status == 201
     assert [seen.body for seen in upstream.seen(PATH)] == [two, two]
     upstream.stop()
 

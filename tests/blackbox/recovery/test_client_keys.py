@@ -241,11 +241,13 @@ def test_accounts_that_share_a_credential_do_not_share_keys(start_gate, api, key
     ('square', '/v2/refunds', {}, {'refunds.create': {'downstream_key': {'field': 'idempotency_key', 'for': '1h'}}}),
 ])
 def test_the_users_own_key_is_derived_and_resent(request, start_gate, key, profile, path, upstream, actions):
-    api = KeyedApi()  # other tests' operations are still being resent to the shared one
+    api = KeyedApi()  # the shared one has other tests' faults
     request.addfinalizer(api.server.stop)
     gate = start_gate(config=settings(api, profile, upstream, actions=actions))
     api.fail('', LOSE_RESPONSE)
-    derived = gate.wait_state(write(gate, path, key).operation, 'completed', account=OLD)['downstream_key']
+    first, retry = write(gate, path, key), write(gate, path, key)
+    assert retry.operation == first.operation
+    derived = gate.wait_state(first.operation, 'completed', account=OLD)['downstream_key']
     assert (len(api.seen(derived)), api.count(derived), api.seen(key)) == (2, 1, [])
 
 

@@ -18,7 +18,7 @@ FIELDS = {'title': needed()}
 def actions():
     return {
         'things.create': {'route': 'POST /v1/keyed/{book}', 'fields': FIELDS,
-                          'downstream_key': {'header': 'Idempotency-Key', 'from': 'gateway'}},
+                          'downstream_key': {'header': 'Idempotency-Key', 'from': 'gateway', 'only_on_retry': False}},
         'names.create': {'route': 'POST /v1/named/{book}', 'fields': FIELDS,
                          'downstream_key': {'header': 'X-Request-Name', 'for': '24h', 'from': 'gateway'}},
         'fields.create': {'route': 'POST /v1/fielded/{book}', 'fields': FIELDS, 'unknown_fields': 'keep',
@@ -275,7 +275,8 @@ def test_with_the_practice_api(start_gate, sandbox, token, account):
     # Shows the whole of it with an API that honours keys: one payment, however often it was sent.
     sandbox.honour_keys()
     gate = start_gate(None, ruled(sandbox.url, {
-        'payments.create': {'route': 'POST /v1/payments', 'downstream_key': 'Idempotency-Key'}}))
+        'payments.create': {'route': 'POST /v1/payments',
+                            'downstream_key': {'header': 'Idempotency-Key', 'only_on_retry': False}}}))
     sandbox.fault('drop')
     first = gate.post('/v1/payments', token, account=account, json={'amount': 5, 'currency': 'EUR'})
     document = gate.wait_state(first.operation, 'completed', account=account)

@@ -33,7 +33,7 @@ def actions():
         'jobs.create': {'route': 'POST /v1/jobs/{book}', 'fields': FIELDS, 'probe': probe('jobs'),
                         'dispatch': 'outbox'},
         'both.create': {'route': 'POST /v1/both/{book}', 'fields': FIELDS, 'probe': probe('both'),
-                        'downstream_key': 'Idempotency-Key'},
+                        'downstream_key': {'header': 'Idempotency-Key', 'only_on_retry': False}},
         'byid.create': {'route': 'POST /v1/byid/{book}', 'fields': FIELDS,
                         'probe': probe('byid', get='/v1/find/byid/{book}/{operation}/{token}')},
         'locks.create': {'route': 'POST /v1/locks/{book}', 'fields': FIELDS, 'probe': probe('locks'),

@@ -26,7 +26,7 @@ def resends_in_background(site):
     return until(writes, 2)(site) if site.is_control else writes(site) > 1
 
 
-action('downstream_key.only_on_retry', True, ON_RETRY, lose(), wait(2), resends_in_background, gives=False)
+action('downstream_key.only_on_retry', True, ON_RETRY, lose(), wait(2), resends_in_background, gives=False, other=False)
 
 # Probes and lookups
 

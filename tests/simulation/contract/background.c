@@ -9,6 +9,8 @@
 static const char untold[] = "31. A client learns how its background write ended";
 static const char unwanted[] = "32. A write that has ended, or awaits its retry, is not sent";
 static const char unapproved[] = "32. An approval covers one request of one caller";
+static const char replaced[] =
+	"58. A write that its client may have replaced is resent only for that client";
 
 static bool is_well_before(int64_t earlier, int64_t later)
 {
@@ -171,6 +173,23 @@ static int64_t awaits_retry_since(const struct submission *write)
 		       : 0;
 }
 
+/* Without an ID, the gateway cannot tell whether a client that has left made the write again. */
+static void check_resend_has_client(const struct submission *write)
+{
+	if (!write->arrivals || !write->action->route.deduplicates ||
+	    is_dispatched(write->action) || (has_business_key(write) && !is_per_content(write)) ||
+	    may_be_requeued(write))
+		return;
+	for_each_submission (each) {
+		if (!each->is_query && has_same_key(write, each, POSSIBLY) &&
+		    (may_wait_after(each, now()) || noticed(each->ended) > now())) {
+			count("resend: is made while its client waits");
+			return;
+		}
+	}
+	violate(replaced, text_of("no client waits for #%d", write->number));
+}
+
 void background_check_arrival(const struct submission *request)
 {
 	int64_t since = awaits_retry_since(request);
@@ -183,6 +202,7 @@ void background_check_arrival(const struct submission *request)
 		violate(unwanted, text_of("#%d was cancelled or has failed", request->number));
 	if (since && !may_be_requeued(request) && !has_client_since(request, since, request))
 		violate(unwanted, text_of("no client has asked for #%d again", request->number));
+	check_resend_has_client(request);
 	if (!request->ended)
 		check_is_told(request);
 }

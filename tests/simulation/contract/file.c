@@ -2,7 +2,7 @@
 #include "contract.h"
 
 enum { FIRST_RULE_ACTION = 12, FIRST_CONTENT_ACTION = 34, KEYED_ROUTE = 48 };
-enum { FIRST_FINISH_ACTION = KEYED_ROUTE + 2 };
+enum { FIRST_FINISH_ACTION = KEYED_ROUTE + 3 };
 
 static const char silent[] = "22. A file is refused only, and always, if it would free live keys";
 
@@ -91,6 +91,8 @@ static const struct contract_action actions[] = {
 	[KEYED_ROUTE] = {{"keyed_deduplicated", .deduplicates = true}, BY_CLIENT_KEY},
 	/* Only cases use it. They declare it after its writes have become unknown. */
 	{{"keyed_searched", .has_probe = true}, BY_CLIENT_KEY},
+	/* Only cases use it. */
+	{{"deduplicated_by_key", .deduplicates = true}, BY_CLIENT_KEY},
 	/* From FIRST_FINISH_ACTION on */
 	{{"finished", .has_probe = true}, BY_ITEM, .has_finish = true},
 	{{"finished_marked", .has_probe = true, .has_marker = true},

@@ -48,6 +48,11 @@ void wording_complete(const struct request *request, struct request_result *resu
 	if (!problem->problem || problem->is_for_client)
 		return;
 	problem->is_for_client = true;
+	if (problem_is_unknown(problem->problem) && request->recovers_itself &&
+	    promise_next_action(request, request->command.operation).awaits_resend_by_retry) {
+		problem->has_advice = true;
+		problem->advice = ADVICE_SAME_KEY;
+	}
 	problem->ends_by_itself = request->input.is_tool_call && ends_by_itself(request, problem);
 	needs_no_operator |= problem->ends_by_itself;
 	if (!problem->lead && explain_hold(request, problem))
@@ -234,7 +239,9 @@ static const char *who_sends(const struct request *request, const struct problem
 {
 	if (promise_is_made(request))
 		return " If it is missing, the gateway will send it. Do not make it another way.";
-	return problem->problem == PROBLEM_OUTCOME_UNKNOWN && !promise_will_send(request)
+	return problem_advice(problem) == ADVICE_SAME_KEY ||
+			       (problem->problem == PROBLEM_OUTCOME_UNKNOWN &&
+				!promise_will_send(request))
 		       ? " " NOT_BY_ITSELF
 		       : "";
 }
@@ -247,8 +254,10 @@ static const char *lead_of_unknown(const struct request *request,
 		problem->ends_by_itself ? " or idempotency key" : " or a new idempotency key";
 
 	if (request->recovers_itself)
-		next = arena_printf(request->mem,
-				    "The gateway is finding out. Retry the same request in %d s.",
+		next = arena_printf(request->mem, "%sRetry the same request in %d s.",
+				    problem_advice(problem) == ADVICE_SAME_KEY
+					    ? ""
+					    : "The gateway is finding out. ",
 				    problem_retry_after(problem))
 			       .at;
 	else if (is_being_recovered(request))

@@ -36,6 +36,7 @@ static int set_up(void **state)
 		.updated_ms = NOW - 60000,
 		.probe = STR("/v1/things?key=k"),
 	};
+	world->action.unique.is_per_task = world->operation.has_declared_key = true;
 	world->request.method = STR("POST");
 	world->facts = (struct next_facts){
 		.policy = {.settings = &world->settings, .action = &world->action},
@@ -116,6 +117,21 @@ static void a_known_key_makes_one_effect(void **state)
 
 	give_key(world);
 	assert_int_equal(next_action(&world->facts).step, NEXT_RESEND);
+}
+
+static void a_write_without_an_id_is_resent_only_while_its_client_waits(void **state)
+{
+	struct world *world = *state;
+
+	give_key(world);
+	world->action.unique.is_per_task = false;
+	for (int trigger = TRIGGER_SCHEDULE; trigger <= TRIGGER_RETRY; trigger++) {
+		world->facts.trigger = (enum next_trigger)trigger;
+		world->facts.has_waiting_client = false;
+		assert_false(next_may_resend(&world->facts));
+		world->facts.has_waiting_client = true;
+		assert_true(next_may_resend(&world->facts));
+	}
 }
 
 /* The service may forget the key while the request is under way. */
@@ -364,7 +380,7 @@ enum {
 	KEY = 1 << 0,
 	ON_RETRY = 1 << 1,
 	PROFILE = 1 << 2,
-	SDK_KEY = 1 << 3,
+	NO_ID = 1 << 3,
 	OLD_KEY = 1 << 4,
 	OTHER_PLACE = 1 << 5,
 	OUTBOX = 1 << 6,
@@ -374,6 +390,10 @@ enum {
 	JOB = 1 << 10,
 	VERSION_1 = 1 << 11,
 	RESENT = 1 << 12,
+	BY_CONTENT = 1 << 13,
+	APPROVED = 1 << 14,
+	IN_BACKGROUND = 1 << 15,
+	ID_ADDED = 1 << 16,
 };
 
 static enum next_send forecast(struct world world, enum operation_state state, unsigned has)
@@ -391,9 +411,11 @@ static enum next_send forecast(struct world world, enum operation_state state, u
 	world.settings.action_count = 1;
 	if (has & OTHER_PLACE)
 		world.request.key_place = STR("header X-Key https://a.test");
-	if (has & SDK_KEY)
-		world.request.headers = STR("User-Agent: Stripe/v1 PythonBindings/12.0\r\n");
-	write->token = STR("0b1e6f52-7c1d-4a8e-9d3b-5f2a6c4e8d10");
+	world.action.downstream_key.resends_without_client = has & IN_BACKGROUND;
+	world.action.unique.is_per_task = !(has & (NO_ID | BY_CONTENT));
+	world.action.unique.is_per_content = write->is_per_content = has & BY_CONTENT;
+	write->has_declared_key = !(has & (NO_ID | ID_ADDED | VERSION_1));
+	write->is_asked = has & APPROVED;
 	write->state = state;
 	write->due_ms = has & GIVEN_UP ? INT64_MAX : has & OLD_KEY ? NOW + HOUR : NOW + 1000;
 	write->is_version_2 = !(has & VERSION_1);
@@ -424,10 +446,15 @@ static void forecast_follows_the_rules_for_sending(void **state)
 		{STATE_UNKNOWN, KEY | STOPPED, SEND_NEVER},
 		{STATE_UNKNOWN, KEY | GIVEN_UP, SEND_NEVER},
 		{STATE_UNKNOWN, KEY | JOB, SEND_NEVER},
-		{STATE_UNKNOWN, KEY | VERSION_1, SEND_PLANNED},
+		{STATE_UNKNOWN, KEY | VERSION_1, SEND_NEVER},
 		{STATE_UNKNOWN, KEY | PROFILE, SEND_PLANNED},
-		{STATE_UNKNOWN, KEY | PROFILE | SDK_KEY, SEND_NEVER},
-		{STATE_UNKNOWN, KEY | PROFILE | SDK_KEY | OUTBOX, SEND_PLANNED},
+		{STATE_UNKNOWN, KEY | NO_ID, SEND_NEVER},
+		{STATE_UNKNOWN, KEY | NO_ID | PROFILE, SEND_NEVER},
+		{STATE_UNKNOWN, KEY | BY_CONTENT, SEND_NEVER},
+		{STATE_UNKNOWN, KEY | ID_ADDED, SEND_NEVER},
+		{STATE_UNKNOWN, KEY | NO_ID | OUTBOX, SEND_PLANNED},
+		{STATE_UNKNOWN, KEY | NO_ID | APPROVED, SEND_PLANNED},
+		{STATE_UNKNOWN, KEY | NO_ID | IN_BACKGROUND, SEND_PLANNED},
 		{STATE_UNKNOWN, OUTBOX, SEND_NEVER},
 		{STATE_UNKNOWN, OUTBOX | KEY | OLD_KEY, SEND_NEVER},
 		{STATE_QUEUED, KEY, SEND_NEVER},
@@ -454,6 +481,7 @@ int main(void)
 		TEST(no_question_no_asking),
 		TEST(another_profile_gets_no_question),
 		TEST(a_known_key_makes_one_effect),
+		TEST(a_write_without_an_id_is_resent_only_while_its_client_waits),
 		TEST(a_key_has_to_outlive_the_sending),
 		TEST(an_actions_own_timeout_counts),
 		TEST(a_key_is_forgotten_whatever_the_clock_says),

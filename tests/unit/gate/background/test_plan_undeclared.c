@@ -21,6 +21,7 @@ static bool may_resend(struct str action, bool is_retry)
 		&(struct next_facts){.policy = policy,
 				     .operation = &operation,
 				     .now_ms = HOUR_MS + 1,
+				     .has_waiting_client = true,
 				     .trigger = is_retry ? TRIGGER_RETRY : TRIGGER_SCHEDULE});
 }
 
@@ -46,6 +47,7 @@ static bool may_resend_body(struct str body)
 	return next_may_resend(&(struct next_facts){.policy = policy,
 						    .operation = &operation,
 						    .now_ms = HOUR_MS + 1,
+						    .has_waiting_client = true,
 						    .trigger = TRIGGER_RETRY});
 }
 

@@ -187,6 +187,10 @@ static void what_the_gate_sees_to_is_waited_for(void **state)
 	unknown.action = unknown.path = STR("pay");
 	unknown.sent_ms = unknown.updated_ms;
 	write_one(&written, &unknown, NULL, 0, true);
+	assert_member(written.json, "/retry/advice", "same_key"); /* its client may replace it */
+	written_fini(&written);
+	unknown.is_dispatched = true;
+	write_one(&written, &unknown, NULL, 0, true);
 	assert_member(written.json, "/retry/advice", "query");
 	assert_member(written.json, "/due", "2026-01-31T08:15:00.250Z");
 	assert_number(written.json, "/tries", 4);
