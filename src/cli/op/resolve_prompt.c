@@ -25,6 +25,7 @@ struct question {
 	const struct json_value *write;
 	const struct json_value *hits; /* of the last search; or NULL */
 	bool is_uncompared;	       /* the route has no earlier response to compare them with */
+	bool is_outdated;	       /* the write has changed since it was shown */
 	struct json_writer json;       /* the request that is being built */
 	struct buf body;
 };
@@ -36,7 +37,47 @@ static void print(struct buf *out)
 	fflush(stdout);
 }
 
-/* Empty at the end of the input, which stops all questions. */
+static int read_write(struct question *question)
+{
+	return admin_ask_kept(question->prompt->client, "GET",
+			      arena_printf(question->mem, "/api/operations/%s", question->id),
+			      STR(""));
+}
+
+static size_t count_decisions(const struct json_value *write)
+{
+	const struct json_value *attempts = op_member(write, "attempts");
+	size_t count = 0;
+
+	for (size_t i = 0; i < op_count(attempts); i++)
+		count += op_is(attempts->array.items[i], "by", "operator");
+	return count;
+}
+
+/* Another operator, a probe or a retry may have ended the write while this operator was reading. */
+static bool report_change(struct question *question)
+{
+	const struct json_value *write;
+	bool is_by_operator;
+	struct str state;
+
+	if (read_write(question) != EXIT_DONE)
+		return false;
+	write = question->prompt->client->json;
+	state = json_member_str(write, "state");
+	is_by_operator = count_decisions(write) > count_decisions(question->write) &&
+			 op_member(write, "decided_by");
+	if (!is_by_operator && resolve_view_offers(write, STR("")) &&
+	    str_equal(state, json_member_str(question->write, "state")))
+		return false;
+	printf("%s It is now %.*s.\nYour answer was not recorded.\n",
+	       is_by_operator ? "Another operator resolved this write first."
+			      : "This write has changed since it was shown.",
+	       STR_ARG(state));
+	return true;
+}
+
+/* Empty if the write has changed, and at the end of the input, which stops all questions. */
 static struct str read_line(struct question *question, const char *text)
 {
 	struct str answer = STR("");
@@ -52,7 +93,10 @@ static struct str read_line(struct question *question, const char *text)
 	free(line);
 	question->prompt->is_stopped =
 		(feof(stdin) && !answer.len) || ferror(stdin) || str_equal(answer, STR("stop"));
-	return question->prompt->is_stopped ? STR("") : answer;
+	if (question->prompt->is_stopped || !answer.len)
+		return STR("");
+	question->is_outdated = report_change(question);
+	return question->is_outdated ? STR("") : answer;
 }
 
 static void begin(struct question *question)
@@ -142,7 +186,9 @@ static void search(struct question *question, struct str text)
 		resolve_view_search_help(question->write, prompt->last_search, question->mem, &out);
 		print(&out);
 		text = read_line(question, "Search: ");
-		text = text.len || prompt->is_stopped ? text : prompt->last_search;
+		text = text.len || prompt->is_stopped || question->is_outdated
+			       ? text
+			       : prompt->last_search;
 	}
 	question->hits = NULL;
 	if (!text.len || resolve_prompt_search(prompt->client, question->id, text) != EXIT_DONE)
@@ -288,7 +334,7 @@ static int ask_until_decided(struct question *question)
 	struct str answer;
 	struct buf out;
 
-	while (!question->prompt->is_stopped) {
+	while (!question->prompt->is_stopped && !question->is_outdated) {
 		buf_init(&out, OUTPUT_MAX);
 		resolve_view_answers(question->write, question->hits, line_columns(stdout),
 				     question->mem, &out);
@@ -306,8 +352,7 @@ int resolve_prompt_ask(struct resolve_prompt *prompt, const char *id)
 {
 	struct admin_client *client = prompt->client;
 	struct question question = {prompt, &client->mem, id};
-	int r = admin_ask_kept(client, "GET", arena_printf(&client->mem, "/api/operations/%s", id),
-			       STR(""));
+	int r = read_write(&question);
 	struct buf out;
 
 	if (r != EXIT_DONE)

@@ -40,7 +40,10 @@ class Screen:
 
 
 def on_screen(command, answers=(), columns=COLUMNS, seconds=120, **options):
-    """Each of `answers` is a prompt and the line to type once it appears. `options` go to Popen."""
+    """Each of `answers` is a prompt and the line to type once it appears, or a function that returns it.
+
+    `options` go to Popen.
+    """
     keyboard, terminal = pty.openpty()
     termios.tcsetwinsize(terminal, (ROWS, columns))
     options['env'] = {**options.get('env', os.environ), 'TERM': 'xterm'}
@@ -58,7 +61,8 @@ def on_screen(command, answers=(), columns=COLUMNS, seconds=120, **options):
                 return Screen(child.returncode, shown.decode(errors='replace'), columns)
             if waiting and waiting[0][0].encode() in shown[answered:]:
                 answered = len(shown)
-                os.write(keyboard, f'{waiting.pop(0)[1]}\n'.encode())
+                line = waiting.pop(0)[1]
+                os.write(keyboard, f'{line() if callable(line) else line}\n'.encode())
     finally:
         child.kill()
         child.wait()

@@ -46,6 +46,22 @@ def test_each_answer_gives_the_retry_what_it_said(shop: Desk, tmp_path) -> None:
     assert 'no write needs an operator' in shop.screen('op', 'resolve').text
 
 
+@pytest.mark.every_case
+@pytest.mark.parametrize('verdict', [['--happened'], ['--did-not'], ['--did-not', '--no-retry']])
+@pytest.mark.parametrize('prompt', [ANSWER, REASON])
+def test_write_that_another_operator_resolves_first_is_left(shop: Desk, verdict: list[str], prompt: str) -> None:
+    first, second = (shop.make('pay', f'INV-{n}', UNMADE) for n in range(2))
+
+    def answer_late() -> str:
+        assert shop.pipe('op', 'resolve', first.operation, *verdict, '--why', 'first').returncode == 0
+        return 'no'
+    screen = shop.screen('op', 'resolve', answers=[
+        *[(ANSWER, 'no')] * (prompt == REASON), (prompt, answer_late), (ANSWER, 'unwanted'), (REASON, 'x')])
+    assert screen.text.count('Another operator resolved this write first') == 1 and 'epoch' not in screen.text
+    assert screen.status == 1 and '1 of 2 decided' in screen.text
+    assert 'first' in shop.show(first)['reason'] and shop.show(second)['state'] == 'failed'
+
+
 def test_script_is_told_a_difference_once(shop: Desk, tmp_path) -> None:
     write = shop.make('pay', 'lamp', MADE)
     (file := tmp_path / 'result').write_text('{"item": "another"}')
