@@ -42,6 +42,7 @@ struct project {
 	uint64_t number;
 	int64_t digest; /* of its first load, so that a reload keeps its operations */
 	struct refused_reload refused_reload;
+	int64_t refused_text; /* with that: the digest of the file's text, if a start tried it */
 
 	struct generation *generation; /* the first worker's newest */
 	struct loop_post leave;

@@ -351,10 +351,22 @@ void projects_reload(struct gate *gate)
 	}
 }
 
-/*
- * Each start applies the edits of its file to the other commands that use it. One with the same
- * variables needs no reload without an edit, because the start checks the same keys in the store.
- */
+/* `loaded` is current, which spares reading the same files for each command. It may be NULL. */
+static bool needs_reload(struct project *project, const struct settings *loaded)
+{
+	const struct settings *settings = project->hold->settings;
+
+	/* A command that has left may lack a variable or a file for good. */
+	if (project->refused_reload.at_ms)
+		return !atomic_load(&project->has_left) ||
+		       (loaded && loaded->project.text != project->refused_text);
+	if (loaded && loaded->project.text == settings->project.text &&
+	    loaded->project.files_digest == settings->project.files_digest)
+		return false;
+	return !settings_are_current(settings, project->source.file);
+}
+
+/* Each start applies the edits of its file to the other commands that use it. */
 static void apply_edits(struct gate *gate, const char *file, const struct settings *loaded)
 {
 	struct list *link, *after;
@@ -362,13 +374,12 @@ static void apply_edits(struct gate *gate, const char *file, const struct settin
 	prune(gate);
 	list_for_each (link, after, &gate->projects) {
 		struct project *other = list_entry(link, struct project, link);
-		const struct settings *settings = other->hold->settings;
 
-		if (other->source.file && strcmp(other->source.file, file) == 0 &&
-		    (!loaded || other->refused_reload.at_ms ||
-		     settings->project.digest != loaded->project.digest ||
-		     !settings_are_current(settings, file)))
-			reload_or_refuse(other);
+		if (!other->source.file || strcmp(other->source.file, file) != 0 ||
+		    !needs_reload(other, loaded))
+			continue;
+		other->refused_text = loaded ? loaded->project.text : 0;
+		reload_or_refuse(other);
 	}
 }
 

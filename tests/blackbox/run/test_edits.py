@@ -1,5 +1,6 @@
 """A start applies edits to the runs that are under way, and reloads nothing without one."""
 import json
+import pathlib
 
 import pytest
 
@@ -94,3 +95,31 @@ def test_settings_outlive_the_run_that_loaded_them(shell, plain):
         start_another(shell, options)
     assert [pay(run, plain), pay(run, plain), plain.effects()] == [201, 201, 1]
     assert run.curl('--json', '{"invoice": "b"}', f'{plain.url}/x')[0] >= 400 and plain.effects() == 1
+
+
+def bytes_read(shell) -> int:
+    pid = json.loads((shell.data / 'gate.json').read_text())['pid']
+    return int(pathlib.Path(f'/proc/{pid}/io').read_text().split()[1])
+
+
+def test_a_variable_that_differs_between_jobs_reloads_no_other_run(shell, plain) -> None:
+    """Each reload would read the file, which a comment makes larger than all else that the gateway reads."""
+    options = declare(shell, plain, {'pay': PAY}, reads=['POST /jobs/${JOB}'])
+    size = options[1].write_text(options[1].read_text() + '\n' + f'# {"x" * 100}\n' * 5000)
+    costs = []
+    shell.open(*options, env={'JOB': 'open'})
+    for job in range(8):
+        before = bytes_read(shell)
+        assert shell.under(options, ['true'], {'JOB': job}).returncode == 0
+        costs.append(round((bytes_read(shell) - before) / size))
+    assert costs[0] > 0 and costs[-1] <= costs[0]
+
+
+def test_an_ended_run_that_cannot_load_an_edit_is_tried_once(shell, plain) -> None:
+    start_another(shell, declare(shell, plain, {'pay': PAY}))
+    options = declare(shell, plain, {'pay': PAY}, reads=['POST /jobs/${JOB}'])
+    for job in range(3):
+        assert shell.under(options, ['true'], {'JOB': job}).returncode == 0
+    assert shell.run('stop', '--data', shell.data).returncode == 0
+    lines = [json.loads(line) for line in (shell.data / 'gate.log').read_text().splitlines()]
+    assert sum(line['event'] == 'reload-refused' and 'line' not in line for line in lines) == 1
