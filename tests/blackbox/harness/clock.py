@@ -41,7 +41,8 @@ class Clock:
             self.fields = memoryview(mmap.mmap(opened.fileno(), 0)).cast('q')
         self.fields[PAUSED] = NOT_PAUSED
         self.fields[WALL] = time.time_ns() - time.monotonic_ns()
-        self.fields[BOOT] = -1 if ON_POSTGRES else max(time.clock_gettime_ns(time.CLOCK_BOOTTIME) - time.monotonic_ns(), 0)
+        asleep_ns = time.clock_gettime_ns(time.CLOCK_BOOTTIME) - time.monotonic_ns()
+        self.fields[BOOT] = -1 if ON_POSTGRES else max(asleep_ns, 0)
         self.env = {'LD_PRELOAD': f'{library} {os.environ.get("LD_PRELOAD", "")}'.strip(),
                     'CLOCK_CONTROL': str(file), 'CLOCK_PROGRAM': str(BINARY)}
 
