@@ -189,7 +189,8 @@ struct store_operation {
 	struct store_operation **writes; /* of a tool call; see call_writes.h. Out: find, list */
 	size_t write_count;
 	struct str task, run; /* of its first attempt, or empty. Out: find, list */
-	/* Out, if it may have to be resent: find. A list has only method and key_place. */
+	/* Out, if it may have to be resent: find. A list has only method, key_place
+	 * and User-Agent. */
 	const struct store_request *request;
 	const struct store_repeats *repeats; /* out: with store_command.with_repeats; or NULL */
 };

@@ -84,6 +84,12 @@ bool key_has_uuid_form(struct str key)
 	return key.len == form.len && begins_with_shape(key, form);
 }
 
+bool key_may_be_automatic(struct str key, struct str user_agent)
+{
+	return key_has_uuid_form(key) && str_starts_with(user_agent, STR("Stripe/v")) &&
+	       !text_contains_nocase(user_agent, STR("NodeBindings/"));
+}
+
 bool key_is_automatic(struct str key)
 {
 	struct str uuid = uuid_of(key);

@@ -24,6 +24,9 @@ bool key_is_hex(struct str key);
 /* Is it written like a UUID, whatever its version? */
 bool key_has_uuid_form(struct str key);
 
+/* Stripe's SDKs, except Node's, draw a bare UUID, which looks like one that their caller passes. */
+bool key_may_be_automatic(struct str key, struct str user_agent);
+
 /* Is it a random UUID after the prefix of an SDK, which draws one for each call? */
 bool key_is_automatic(struct str key);
 

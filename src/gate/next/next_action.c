@@ -17,6 +17,7 @@
 #include "core/fingerprint/header_digests.h"
 #include "core/rules/downstream_key.h"
 #include "core/rules/recovery_record.h"
+#include "gate/next/replacement.h"
 #include "gate/problem.h"
 #include "gate/profile_key.h"
 #include "gate/project.h"
@@ -598,23 +599,6 @@ static bool carries_key(const struct next_facts *facts)
 	       downstream_key_is_in_body(request->body, policy->downstream_key.field);
 }
 
-/*
- * May its client have made the write again, with another key or marker? Only a business key would
- * show that. The client of an approved or queued write relies on the gateway instead.
- */
-static bool may_be_replaced(const struct next_facts *facts)
-{
-	const struct store_operation *write = facts->operation;
-	const struct action *action = facts->policy.action;
-
-	if (write->is_dispatched || write->is_asked ||
-	    (action && action->downstream_key.resends_without_client))
-		return false;
-	return !action || !(action->unique.count || action->unique.is_per_task) ||
-	       rule_is_by_idempotency_key(&action->unique) || write->is_per_content ||
-	       !write->has_declared_key;
-}
-
 /* Any write without an action may be an edit, also once the file has changed. */
 static bool may_be_edit(const struct next_facts *facts)
 {
@@ -630,7 +614,7 @@ static bool may_be_edit(const struct next_facts *facts)
 /* Whether this attempt may resend, provided that the upstream would deduplicate it. */
 static bool is_resend_wanted(const struct next_facts *facts)
 {
-	if (may_be_replaced(facts) && !facts->has_waiting_client)
+	if (write_may_be_replaced(facts) && !facts->has_waiting_client)
 		return false;
 	return is_requested(facts) || !(facts->policy.downstream_key.is_retry_only ||
 					facts->operation->is_stopped || may_be_edit(facts));
@@ -715,7 +699,7 @@ static bool is_left_to_retry(const struct next_facts *facts)
 	const struct store_operation *write = facts->operation;
 
 	return policy_is_declared_write(&facts->policy) && !policy_is_natural(&facts->policy) &&
-	       (facts->policy.downstream_key.is_retry_only || may_be_replaced(facts)) &&
+	       (facts->policy.downstream_key.is_retry_only || write_may_be_replaced(facts)) &&
 	       !write->job.accepted_ms && !record_is_unconfirmed(write) &&
 	       may_resend_succeed(facts) && retry_may_resend(facts);
 }

@@ -31,6 +31,7 @@ enum probe_result {
 struct next_facts {
 	struct policy policy;
 	const struct store_operation *operation;
+	struct str user_agent; /* stands in for operation->request, if that was not read */
 	int64_t now_ms;
 	bool expects_late_probe; /* it has no stored search, but the reconciler will derive one */
 

@@ -141,6 +141,20 @@ static int attach_request(struct arena *mem, struct store_request request,
 	return 0;
 }
 
+static struct str user_agent_line(struct str headers, struct arena *mem)
+{
+	const struct str name = STR("User-Agent:");
+	struct str line;
+
+	while (str_split(&headers, '\n', &line)) {
+		if (str_equal_nocase(str_cut(line, name.len), name))
+			return arena_printf(
+				mem, "%.*s\r\n",
+				STR_ARG(str_cut(line, MIN(line.len - 1, LISTED_BYTES_MAX))));
+	}
+	return STR("");
+}
+
 static int read_listed_request(struct ledger *ledger, struct arena *mem,
 			       struct store_operation *record)
 {
@@ -151,11 +165,12 @@ static int read_listed_request(struct ledger *ledger, struct arena *mem,
 	arena_init(&scratch, INT32_MAX);
 	r = ledger_read_request(ledger, id_op(&record->id), &scratch, &whole);
 	part = (struct store_request){.method = whole.method.len ? record->method : STR(""),
-				      .key_place = arena_str(mem, whole.key_place)};
+				      .key_place = arena_str(mem, whole.key_place),
+				      .headers = user_agent_line(whole.headers, mem)};
 	arena_fini(&scratch);
 	if (r == FAIL_UNPLANNED) /* a damaged one is logged, and hides no other operation */
 		return 0;
-	if (r == 0 && !part.key_place.at)
+	if (r == 0 && !(part.key_place.at && part.headers.at))
 		r = FAIL_MEMORY;
 	return r < 0 ? r : attach_request(mem, part, record);
 }

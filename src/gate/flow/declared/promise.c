@@ -20,12 +20,13 @@ static const char *no_other_way(const struct request *request)
 		       : "Do not make it another way.";
 }
 
-/* The request has its action at hand. */
+/* The request has its action at hand, and stands in for the stored one, which no claim reads. */
 static struct next_facts facts_of(const struct request *request,
 				  const struct store_operation *write)
 {
 	return (struct next_facts){.policy = request->policy,
 				   .operation = write,
+				   .user_agent = request_header(request, STR("User-Agent")),
 				   .now_ms = env_wall_ms(request->loop->env)};
 }
 

@@ -394,6 +394,7 @@ enum {
 	APPROVED = 1 << 14,
 	IN_BACKGROUND = 1 << 15,
 	ID_ADDED = 1 << 16,
+	SDK_KEY = 1 << 17,
 };
 
 static enum next_send forecast(struct world world, enum operation_state state, unsigned has)
@@ -416,6 +417,9 @@ static enum next_send forecast(struct world world, enum operation_state state, u
 	world.action.unique.is_per_content = write->is_per_content = has & BY_CONTENT;
 	write->has_declared_key = !(has & (NO_ID | ID_ADDED | VERSION_1));
 	write->is_asked = has & APPROVED;
+	if (has & SDK_KEY)
+		world.request.headers = STR("User-Agent: Stripe/v1 PythonBindings/12.0\r\n");
+	write->token = STR("0b1e6f52-7c1d-4a8e-9d3b-5f2a6c4e8d10");
 	write->state = state;
 	write->due_ms = has & GIVEN_UP ? INT64_MAX : has & OLD_KEY ? NOW + HOUR : NOW + 1000;
 	write->is_version_2 = !(has & VERSION_1);
@@ -448,6 +452,8 @@ static void forecast_follows_the_rules_for_sending(void **state)
 		{STATE_UNKNOWN, KEY | JOB, SEND_NEVER},
 		{STATE_UNKNOWN, KEY | VERSION_1, SEND_NEVER},
 		{STATE_UNKNOWN, KEY | PROFILE, SEND_PLANNED},
+		{STATE_UNKNOWN, KEY | PROFILE | SDK_KEY, SEND_NEVER},
+		{STATE_UNKNOWN, KEY | PROFILE | SDK_KEY | OUTBOX, SEND_PLANNED},
 		{STATE_UNKNOWN, KEY | NO_ID, SEND_NEVER},
 		{STATE_UNKNOWN, KEY | NO_ID | PROFILE, SEND_NEVER},
 		{STATE_UNKNOWN, KEY | BY_CONTENT, SEND_NEVER},
