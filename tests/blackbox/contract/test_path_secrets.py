@@ -22,7 +22,8 @@ PLACES = {
     'by_name': ('/rooms/{}/send', '/rooms/{secret}/send', 'opensesame'),
 }
 BY_N = {'unique': {'by': ['n']}}
-FOUND = {'found': {'status': 200, 'at': '/0', 'as': 201}, 'absent': {'status': 200, 'empty': 'response'}, 'settle': '0s'}
+FOUND = {'found': {'status': 200, 'at': '/0', 'as': 201}, 'absent': {'status': 200, 'empty': 'response'},
+         'settle': '0s'}
 
 
 def contents(data: pathlib.Path) -> list[tuple[pathlib.Path, bytes]]:
@@ -134,7 +135,8 @@ def test_a_probe_and_equal_ids_under_two_secrets(hook, upstream):
     gate = hook.start(**BY_N, response={'reference': '/id'}, probe={'get': hook.route + '?n={n}', **FOUND})
     for path in hook.paths:
         upstream.plan(path, drop())
-        upstream.always(escaped(path), said([{'id': path[-6:] if hook.parameter == 'secret' else 5, 'n': 1}], works=False))
+        id = path[-6:] if hook.parameter == 'secret' else 5  # the store cannot tell such paths apart
+        upstream.always(escaped(path), said([{'id': id, 'n': 1}], works=False))
         eventually(lambda path=path: gate.post(path).status == 201, what=lambda: op(gate, 'list', '--json').stdout)
     assert hook.effects() == [1, 1]
 

@@ -7,7 +7,7 @@ from harness.rules import said
 from harness.upstream import drop
 from harness.waiting import eventually
 
-from .path_secrets import ARCHIVE, BOT, LOGIN, SETTINGS, WRITES, post, write
+from .path_secrets import ARCHIVE, BOT, FORM, LOGIN, SETTINGS, WRITES, post, write
 from .stored_v1 import recorded
 
 
@@ -15,6 +15,8 @@ from .stored_v1 import recorded
 def site(tmp_path):
     with recorded(tmp_path, 'serve', archive=ARCHIVE) as site:
         site.begin(site.file(SETTINGS))
+        # The mock counts every effect, so the background resend must be over.
+        eventually(lambda: post(site, f'{BOT}/resend', 1) == 'replayed')
         yield site
 
 
@@ -24,8 +26,13 @@ def test_every_write_replays(site):
 
 
 def test_an_unknown_write_is_resent_to_its_path(site):
-    eventually(lambda: post(site, f'{BOT}/resend', 1) == 'replayed')
     assert site.upstream.effects(f'{BOT}/resend') == 1
+
+
+def test_a_repeated_parameter_still_replays_once_it_is_a_declared_list(site):
+    declared = {'fields': {'n': {'type': 'array', 'items': {'type': 'string'}}}, 'unknown_fields': 'keep'}
+    site.begin(site.file(SETTINGS | {'actions': SETTINGS['actions'] | {'pay': SETTINGS['actions']['pay'] | declared}}))
+    assert [site.send('POST', '/pay', LOGIN | FORM, body) for body in (b'n=4&n=5', b'n=4&n=6')] == ['replayed', 'sent']
 
 
 def test_a_status_query_gets_only_the_response_without_a_secret(site):

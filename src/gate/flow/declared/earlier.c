@@ -206,6 +206,26 @@ static int look_under_other_labels(struct request *request, struct declared_writ
 				  (struct declared_lookup){LOOKUP_BUSINESS_KEY, key.digest});
 }
 
+/* A form that repeats a name had no tree until `fields` declared that list. */
+static int look_without_tree(struct request *request, struct declared_write *write,
+			     const struct key_definition *old, struct declared_request subject,
+			     const struct hash *with_tree)
+{
+	struct payload form = write->payload;
+	struct declared_key key;
+	int r;
+
+	if (!form.is_form || !form.json)
+		return 0;
+	form.json = nullptr;
+	subject.named.payload = &form;
+	r = declared_key_of(&old->unique, &subject, request->mem, &key);
+	if (r != 0 || hash_equal(&key.digest, with_tree))
+		return r < 0 ? r : 0;
+	return earlier_add_lookup(request, write,
+				  (struct declared_lookup){LOOKUP_BUSINESS_KEY, key.digest});
+}
+
 static int look_under(struct request *request, struct declared_write *write,
 		      const struct key_definition *old)
 {
@@ -238,6 +258,7 @@ static int look_under(struct request *request, struct declared_write *write,
 		is_retyped(&request->policy.action->unique, &write->key, &old->unique, &key);
 	if (look_under_other_form(request, write, &old->unique, subject) != 0 ||
 	    look_under_other_labels(request, write, old, subject) != 0 ||
+	    look_without_tree(request, write, old, subject, &key.digest) != 0 ||
 	    look_under_signer(request, write, &old->unique, subject, &(struct declared_key){0}) < 0)
 		return FAIL_MEMORY;
 	return earlier_add_lookup(request, write,
