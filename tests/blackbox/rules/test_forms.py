@@ -158,8 +158,7 @@ def test_a_key_in_the_body_needs_no_fields(send, sent, token):
 ])
 def test_a_resend_carries_the_same_upstream_key(gate, upstream, send, sent, token, path, body, media):
     upstream.plan(path, drop())
-    gate.wait_state(send(path, body, token, media).operation, 'completed')
-    assert send(path, body, token, media).status == 201
+    assert [send(path, body, token, media).status for _ in range(2)] == [504, 201]
     first, second = sent()
     fields = {name: value for name, (value,) in parse_qs(first).items()} if media == FORM else json.loads(first)
     assert first == second and len(fields.pop('key')) == 32 and fields == {'name': 'a'}
