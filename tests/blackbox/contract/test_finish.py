@@ -510,7 +510,7 @@ def test_timeout_that_leaves_no_time_to_finish_is_warned_of(upstream, tmp_path, 
 
 
 def test_finish_that_shortens_the_default_timeout_too_far_is_warned_of(upstream, tmp_path):
-    rules = FINISH | {'finish': '130s', 'probe': FINISH['probe'] | {'settle': '2m'}}
+    rules = FINISH | {'finish': '130s', 'probe': PROBE | {'settle': '2m'}}
     (tmp_path / 'file').write_text(json.dumps(file(upstream, {'refund': rules})))
     checked = command('config', 'check', tmp_path / 'file')
     assert checked.returncode == 0 and 'a timeout of only 5 s' in checked.stderr, checked.stderr
