@@ -426,6 +426,8 @@ static void send_attempt(void *argument)
 	client->is_waiting = true;
 	event_cancel(give_up, sender);
 	event_after(30 * SECOND, give_up, sender);
+	if (contract.file & DEFAULT_TIMEOUT)
+		event_after(10 * SECOND, end_attempt, sender);
 	entrance_send(request, operation, on_response);
 }
 

@@ -66,11 +66,12 @@ enum file_flag {
 	NO_PROBE = 512,
 	ACCOUNT_REMOVED = 1024, /* `accounts` lacks the first client's, and `local` */
 	CAPS_RAISED = 2048,
-	KEYED = 4096,	    /* `undeclared: keyed` */
-	NO_ACTION = 8192,   /* so that KEYED protects the writes of `by_client_key` */
-	NO_SETTING = 16384, /* `finish` or `hold` */
-	SHORTER = 32768,    /* SHORT_FINISH_MS, or `hold: 0s` */
-	LONGER = 65536,	    /* LONG_FINISH_MS, unless it is SHORTER or `for` forbids that */
+	KEYED = 4096,		  /* `undeclared: keyed` */
+	NO_ACTION = 8192,	  /* so that KEYED protects the writes of `by_client_key` */
+	NO_SETTING = 16384,	  /* `finish` or `hold` */
+	SHORTER = 32768,	  /* SHORT_FINISH_MS, or `hold: 0s` */
+	LONGER = 65536,		  /* LONG_FINISH_MS, unless it is SHORTER or `for` forbids that */
+	DEFAULT_TIMEOUT = 131072, /* of the upstream, so that a queue's client gives up first */
 };
 
 /* The values of RESOLVE. The second forbids the retry of a write that did not happen. */

@@ -427,13 +427,14 @@ const char *file_text(int flags)
 		"mcp: {wait: %dms}\n"
 		"tokens: {max_wait: %dms, retention: %s, tombstones: %dms%s}\n"
 		"accounts: {from: key%s}\n"
-		"upstreams: {default: {url: 'http://%s%s', timeout: %dms%s%s%s}}\n",
+		"upstreams: {default: {url: 'http://%s%s'%s%s%s%s}}\n",
 		flags & KEYED ? "keyed" : "record", OUTBOX_ATTEMPTS, TOOL_WAIT_MS, max_wait_ms(),
 		flags & KEYED ? "forever" : text_of("%dms", contract.key_ms / 2).at,
 		contract.key_ms, flags & IGNORES_WORKER ? ", ignore_headers: [X-Worker]" : "",
 		flags & TENANT_IN_KEY ? ", tenant_headers: [X-Branch]" : "", file_host(flags),
-		contract.has_tools ? "/" REMOTE_PATH : "", SEND_TIMEOUT_MS, callers,
-		upstream_key_setting(),
+		contract.has_tools ? "/" REMOTE_PATH : "",
+		flags & DEFAULT_TIMEOUT ? "" : text_of(", timeout: %dms", SEND_TIMEOUT_MS).at,
+		callers, upstream_key_setting(),
 		flags & MOVED ? text_of(", hosts: [" UPSTREAM_HOST ", " SECOND_HOST
 					"], moved_from: 'http://" UPSTREAM_HOST "%s'",
 					contract.has_tools ? "/" REMOTE_PATH : "")

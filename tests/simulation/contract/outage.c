@@ -39,8 +39,8 @@ void outage_note_health(bool is_healthy)
 static bool is_streak_known(const struct submission *write)
 {
 	return contract.has_queues && world.client_count == 1 && !contract.is_wrapped &&
-	       !world.crashed && !is_dispatched(write->action) &&
-	       !write->action->route.deduplicates;
+	       !(contract.file & DEFAULT_TIMEOUT) && !world.crashed &&
+	       !is_dispatched(write->action) && !write->action->route.deduplicates;
 }
 
 static bool is_pause_due(void)

@@ -7,6 +7,7 @@
 #include <sys/param.h>
 
 enum { BACKOFF_MS = 400, DOUBLINGS_MAX = 5, CALM_TRIES_MAX = 6 };
+enum { HUNG_WRITE_S = 125 }; /* for which the gateway awaits a late response after a hang */
 
 static const char unattended[] = "26. After an outage, a job with a means of recovery finishes";
 
@@ -64,7 +65,8 @@ static void put_back(struct queue *queue, const struct submission *refused)
 		queue->resumes = next_try(refused, queue->pauses++);
 	else
 		job->due = next_try(refused, job->tries++);
-	if (now() < contract.outage_until)
+	if (now() < contract.outage_until +
+			    (contract.file & DEFAULT_TIMEOUT ? (int64_t)HUNG_WRITE_S * SECOND : 0))
 		return;
 	if (++job->calm_tries > CALM_TRIES_MAX)
 		violate(unattended, text_of("#%d is still refused", refused->number));
