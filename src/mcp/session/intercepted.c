@@ -180,8 +180,7 @@ bool mcp_intercepted_delete(struct mcp_session *session, struct mcp_envelope *de
 	return waits;
 }
 
-/* Its client has ended the MCP session, or now waits in another one. */
-static bool has_left_session(const struct mcp_rpc *rpc)
+bool mcp_intercepted_has_left(const struct mcp_rpc *rpc)
 {
 	bool has_left = false;
 
@@ -199,7 +198,7 @@ static bool has_left_session(const struct mcp_rpc *rpc)
 void mcp_intercepted_review(struct mcp_session *session)
 {
 	list_for_each_entry (struct mcp_rpc, rpc, &session->rpcs, link) {
-		if (rpc->question_key.len && has_left_session(rpc)) {
+		if (rpc->question_key.len && mcp_intercepted_has_left(rpc)) {
 			mcp_server_reply(session, rpc, rpc->question_key, MCP_DISCONNECTED);
 			rpc->question_key = STR("");
 		}

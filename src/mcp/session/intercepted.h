@@ -65,6 +65,8 @@ void mcp_intercepted_note_client(const struct mcp_call *request);
 /* Each of these returns true if the server must not get the client's request now. */
 bool mcp_intercepted_cancel(struct mcp_call *cancellation);
 bool mcp_intercepted_delete(struct mcp_session *session, struct mcp_envelope *delete);
+/* Has the client of that request ended its MCP session, or does it now wait in another one? */
+bool mcp_intercepted_has_left(const struct mcp_rpc *rpc);
 /* The client has sent its response to a request of the server. */
 void mcp_intercepted_note_response(struct mcp_call *response);
 /* A request or notification on the response stream of `origin`. */

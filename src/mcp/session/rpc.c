@@ -4,7 +4,7 @@
 
 /*
  * A server need not answer a cancelled call. One that ignores the cancellation gets this long, and
- * then until a retry waits, so that its result is not given up for nothing.
+ * then until a retry waits or its client goes, so that its result is not given up for nothing.
  */
 enum { STOP_MS = 20 * 1000, STOP_AGAIN_MS = 500 };
 
@@ -14,7 +14,9 @@ static void on_stop(struct loop_timer *timer)
 {
 	struct mcp_rpc *rpc = list_entry(timer, struct mcp_rpc, stop);
 
-	if (mcp_rpc_is_awaited(rpc))
+	if (mcp_rpc_is_awaited(rpc) || rpc->session->is_ended ||
+	    rpc->session->hub->worker->is_draining ||
+	    (rpc->envelope && mcp_intercepted_has_left(rpc)))
 		mcp_rpc_fail(rpc, SENDING_UNCLEAR, STOPPED);
 	else
 		loop_timer_start(rpc->session->loop, timer, STOP_AGAIN_MS);

@@ -186,6 +186,22 @@ def test_the_wait_for_a_late_commit_counts_from_the_stop(host, clock, ran):
     assert (outcome(client.result(retry)), host.effects()) == ('possible-repeat', 1)
 
 
+@pytest.mark.every_case
+@pytest.mark.parametrize('ending', ['close', 'terminate', 'kill'])
+def test_a_stopped_write_ends_after_its_host_has_gone(host, clock, ending):
+    host.use(clock)
+    client = connect(host)
+    first = client.begin(silent=1)
+    eventually(host.effects)
+    cancel(client, first, 'User pressed Stop')
+    eventually((host.home / 'stopped').exists)
+    getattr(client if ending == 'close' else client.process, ending)()
+    clock.advance(20)
+    get = host.console()
+    eventually(lambda: [listed['state'] for listed in get('/api/operations')['operations']] == ['unknown'])
+    assert host.run('stop').returncode == 0
+
+
 def test_the_result_of_a_server_that_ignores_the_stop_is_kept(host, clock):
     host.use(clock)
     client = connect(host)

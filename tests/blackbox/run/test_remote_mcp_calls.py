@@ -11,7 +11,7 @@ from harness.mcp_http import LEGACY, MODERN
 from harness.remote_mcp import (JSON, SSE, RemoteClient, RemoteServer, event, message, open_stream, returns,
                                 send_chunks)
 from harness.upstream import Hold, answer, drop, half, held
-from harness.waiting import eventually
+from harness.waiting import WAIT_SECONDS, eventually
 
 from .files import KEYED, tracker
 
@@ -108,6 +108,31 @@ def test_user_can_stop_a_write(connect, remote):
     [cancellation] = eventually(lambda: remote.received('notifications/cancelled'))
     assert cancellation.json()['params']['requestId'] == remote.received('tools/call')[0].json()['id']
     assert (cancellation.get('Mcp-Session-Id'), cancellation.get('Authorization')) == ('session-1', 'Bearer ann')
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('ending', ['delete', 'exit', 'kill'])
+def test_stopped_write_ends_after_its_client_has_gone(shell, remote, clock, ending):
+    shell.use(clock)
+    client, hold = RemoteClient(shell.open(*tracker(shell, remote)), remote).connect(), remote.hold()
+    pending = client.begin()
+    hold.wait_entered()
+    params = {'requestId': pending.content['id'], 'reason': 'Stopped by the user'}
+    assert client.send(message(method='notifications/cancelled', params=params)).status == 202
+    eventually(lambda: remote.received('notifications/cancelled'))
+    if ending == 'delete':
+        client.send(method='DELETE').head()
+    elif ending == 'exit':
+        client.run.process.stdin.close()
+    else:
+        client.run.kill()
+    clock.advance(20)
+    eventually(lambda: states(client) == ['unknown'])
+    if ending == 'delete':
+        client.run.end()
+    client.run.process.wait(WAIT_SECONDS)
+    assert shell.run('stop').returncode == 0
+    hold.release()
 
 
 @pytest.mark.parametrize('has_sessions', [True, False])
