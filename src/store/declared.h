@@ -15,6 +15,7 @@
 
 enum lookup_kind {
 	LOOKUP_BUSINESS_KEY,	/* by `hash` */
+	LOOKUP_OTHER_SLOT,	/* likewise, of an equal write; see gate/flow/retry/slots.c */
 	LOOKUP_IDEMPOTENCY_KEY, /* the operation that is stored under the client's key */
 	LOOKUP_REPLAYED_KEY,	/* by `hash`: another one that the client's key was used for */
 	LOOKUP_OWN,		/* store_declared.target, which this request made */

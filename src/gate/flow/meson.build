@@ -24,6 +24,7 @@ sources += files(
   'retry/idempotency_key.c',
   'retry/recover.c',
   'retry/scan.c',
+  'retry/slots.c',
   'retry/verdict.c',
   'secret_path.c',
   'status_query.c',

@@ -21,7 +21,8 @@ void mcp_input_end_begin(struct mcp_session *session)
 	session->is_ended = true;
 	mcp_channel_watch_reader(&session->client);
 	list_for_each_entry (struct mcp_call, call, &session->calls, link) {
-		call->may_be_abandoned = call->request && call->request->result.has_operation;
+		call->may_be_abandoned = call->request ? call->request->result.has_operation
+						       : call->state != CALL_HELD;
 	}
 }
 

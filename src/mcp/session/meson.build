@@ -3,6 +3,7 @@ sources += files(
   'buffers.c',
   'catalog.c',
   'child.c',
+  'ended_calls.c',
   'envelope.c',
   'http_response.c',
   'hub_call.c',

@@ -1,5 +1,6 @@
 /* Tracks the requests that a session has sent to its server (see server.h). */
 #include "gate/tap.h"
+#include "mcp/session/ended_calls.h"
 #include "mcp/session/intercepted.h"
 
 /*
@@ -58,6 +59,7 @@ static void enclose(struct mcp_session *session, struct mcp_rpc *rpc)
 		return;
 	rpc->enclosing =
 		(struct enclosing_call){.run = str_from(session->hello.own_run),
+					.needs_client = !rpc->is_write,
 					.sent_us = now_us,
 					.ends_us = (rpc->call ? rpc->call->began_us : now_us) +
 						   1000 * mcp_settings(session)->mcp.wait_ms};
@@ -175,10 +177,7 @@ void mcp_rpc_drop(struct mcp_rpc *rpc)
 		mcp_remote_drop(rpc->fetch);
 	mcp_channel_withdraw(&rpc->session->server, &rpc->ticket);
 	list_remove(&rpc->link);
-	if (rpc->enclosing.run.len) {
-		list_remove(&rpc->enclosing.link);
-		buf_fini(&rpc->enclosing.arguments);
-	}
+	mcp_ended_call_add(rpc, NULL);
 	loop_timer_cancel(&rpc->timeout);
 	loop_timer_cancel(&rpc->stop);
 	loop_timer_cancel(&rpc->question);
@@ -192,6 +191,8 @@ void mcp_rpc_drop(struct mcp_rpc *rpc)
 
 void mcp_rpc_finish(struct mcp_rpc *rpc, enum sending sending, const struct mcp_message *response)
 {
+	if (rpc->session)
+		mcp_ended_call_add(rpc, response);
 	mcp_rpc_drop(rpc);
 	rpc->done(rpc, sending, response);
 }

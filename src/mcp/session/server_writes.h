@@ -13,7 +13,4 @@ bool mcp_server_writes_tell(const struct mcp_call *call);
 /* The call's result or JSON-RPC error, with any refusal and replay note. In the call's editor. */
 struct str mcp_server_writes_present(struct mcp_call *call, bool is_rpc_error, struct str value);
 
-/* Before the call is freed: remembers it if its client got no response. */
-void mcp_server_writes_end(struct mcp_call *call);
-
 #endif

@@ -10,6 +10,7 @@
 #include "gate/caller/access.h"
 #include "gate/flow/declared/wording.h"
 #include "mcp/protocol/headers.h"
+#include "mcp/session/ended_calls.h"
 #include "mcp/session/intercepted.h"
 #include "mcp/session/record.h"
 #include "mcp/session/server_writes.h"
@@ -81,7 +82,7 @@ bool mcp_call_respond(struct mcp_call *call, const char *kind, struct str value)
 
 	if (call->is_closed)
 		return false;
-	call->is_closed = call->rpc.enclosing.is_answered = true;
+	call->is_closed = true;
 	call->may_be_cancelled = false;
 	if (!call->rpc.session) /* the server has responded */
 		value = mcp_server_writes_present(call, is_error, value);
@@ -90,15 +91,19 @@ bool mcp_call_respond(struct mcp_call *call, const char *kind, struct str value)
 	else if (!call->session->run)
 		note_result(call, value);
 	line = mcp_response(&call->editor, call->message.id, kind, value);
-	return call->http ? mcp_http_respond(call, line, is_error ? value : STR(""))
-			  : mcp_session_send(call->session, &call->editor, line);
+	if (call->http)
+		return mcp_http_respond(call, line, is_error ? value : STR(""));
+	if (!mcp_session_send(call->session, &call->editor, line))
+		return false;
+	if (!call->may_be_abandoned)
+		mcp_ended_call_deliver(call);
+	return true;
 }
 
 void mcp_call_free(struct mcp_call *call)
 {
 	struct mcp_session *session = call->session;
 
-	mcp_server_writes_end(call);
 	mcp_rpc_drop(&call->rpc);
 	if (call->recording) {
 		const struct recorded_result left = mcp_record_result(
@@ -338,12 +343,14 @@ static struct mcp_call *find_cancelled(struct mcp_session *session, struct str i
 static bool cancel(struct mcp_session *session, struct editor *editor,
 		   const struct mcp_message *message)
 {
-	struct mcp_call *call =
-		find_cancelled(session, mcp_id_key(editor, SPAN_AT(message->params, "requestId")));
+	struct str id_key = mcp_id_key(editor, SPAN_AT(message->params, "requestId"));
+	struct mcp_call *call = find_cancelled(session, id_key);
 	bool is_relayed, is_write;
 
-	if (!call)
+	if (!call) {
+		mcp_ended_call_cancel(session, id_key);
 		return false;
+	}
 	is_relayed = call->state == CALL_RELAYED;
 	is_write = !is_relayed && session->kind != MCP_SERVER_OWN;
 	call->may_be_cancelled = false;
@@ -448,7 +455,8 @@ static void review_call(struct mcp_call *call)
 		mcp_call_abandon(call);
 	else if (call->state == CALL_RELAYED && call->is_closed)
 		drop_relayed(call);
-	else if (call->state == CALL_HELD && session->catalog.state != CATALOG_LOADING)
+	else if (call->state == CALL_HELD && session->catalog.state != CATALOG_LOADING &&
+		 !mcp_ended_calls_are_pending(session))
 		classify(call);
 	else if (call->state == CALL_ASKING && session->hub->worker->is_draining)
 		mcp_transport_expire(call);
@@ -469,7 +477,7 @@ static bool is_busy(struct mcp_session *session)
 		if (link != &session->catalog.rpc.link && link != &session->handshake.link)
 			return true;
 	}
-	return session->client.backlog > 0;
+	return session->client.backlog > 0 || mcp_ended_calls_are_pending(session);
 }
 
 static void close_session(struct mcp_session *session)
@@ -480,8 +488,6 @@ static void close_session(struct mcp_session *session)
 	mcp_rpc_drop(&session->handshake);
 	if (!mcp_server_close(session) || !is_client_closed || session->call_count)
 		return;
-	if (session->hello.own_run[0])
-		enclosing_call_forget(&session->hub->attach->calls, session->hello.own_run, 0);
 	mcp_run_end(session);
 	loop_task_cancel(&session->review);
 	list_remove(&session->sweeper.link);

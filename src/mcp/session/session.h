@@ -24,6 +24,7 @@ struct mcp_hub {
 	struct list by_run[MCP_RUN_BUCKETS]; /* the intercepted ones */
 	struct list writes;		     /* calls in the flow, oldest first */
 	unsigned child_count;		     /* including those that are stopping */
+	unsigned report_count;		     /* of ended_calls.c, that the store has not answered */
 	struct fair_pool remote_streams;
 	_Atomic(const char *) console, version; /* its URL, and the release; NULL during start-up */
 	atomic_bool has_given_up;		/* limits.drain_timeout has passed */
@@ -147,6 +148,7 @@ struct mcp_call {
 	void (*on_gone)(struct mcp_call *call); /* optional */
 	bool is_closed; /* answered, cancelled or disconnected: the client gets nothing more */
 	bool may_be_cancelled; /* until it is answered or cancelled; a disconnect can come first */
+	uint64_t ended_call;   /* enclosing_call.number, once its server has responded; or 0 */
 	bool is_stopped;       /* by the user */
 	bool may_be_abandoned; /* its client closed its input, or may have cancelled it */
 

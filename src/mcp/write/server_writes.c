@@ -19,19 +19,8 @@ void mcp_server_writes_begin(struct mcp_call *write)
 	const struct declared_write *declared = write->request->declared;
 
 	write->rpc.enclosing.first_op = declared ? declared->claim.first_unknown : 0;
+	write->rpc.enclosing.needs_client = !declared && !mcp_write_given_key(write).len;
 	write->rpc.enclosing.own_op = id_op(&write->rpc.operation);
-}
-
-/* A protected tool's result is stored for the retry, so only a relayed call can be lost. */
-void mcp_server_writes_end(struct mcp_call *call)
-{
-	struct mcp_session *session = call->session;
-	struct enclosing_call *notes = &call->rpc.enclosing;
-	int64_t wait_us = call->rpc.session ? 1000 * mcp_settings(session)->mcp.wait_ms : 0;
-
-	if (notes->run.len && !notes->is_answered && !call->rpc.is_write)
-		enclosing_call_lose(&session->hub->attach->calls, notes,
-				    env_monotonic_us(session->loop->env) + wait_us);
 }
 
 static bool names_write(const struct enclosing_call *notes, struct str response)

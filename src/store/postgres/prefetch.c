@@ -68,7 +68,8 @@ static void want_declared(struct pg_ledger *pg, const struct store_declared *dec
 	for (size_t i = 0; i < declared->count; i++) {
 		const struct declared_lookup *lookup = &declared->lookups[i];
 
-		if (lookup->kind == LOOKUP_BUSINESS_KEY || lookup->kind == LOOKUP_PLAIN_KEY)
+		if (lookup->kind == LOOKUP_BUSINESS_KEY || lookup->kind == LOOKUP_OTHER_SLOT ||
+		    lookup->kind == LOOKUP_PLAIN_KEY)
 			want_operation_by(pg, pg_hash_name(pg, KIND_IDENTITY, &lookup->hash), true,
 					  true);
 		else if (lookup->kind == LOOKUP_FORMER_KEY)

@@ -115,7 +115,7 @@ def answer(request):
         response = work(**request['params']['arguments'])
     else:
         tools = [{'name': name, 'inputSchema': {'type': 'object'}} for name in TOOLS]
-        response = {'result': {'tools': tools}}
+        response = {'result': {'tools': tools, 'pid': os.getpid()}}
     with output:
         print(json.dumps({'jsonrpc': '2.0', 'id': request['id'], **response}), flush=True)
 

@@ -13,11 +13,10 @@
 #include "gate/flow/declared/declared.h"
 #include "json/json.h"
 
-#include <stdlib.h>
 #include <sys/param.h>
 
 /* The server needs a moment to return a refusal before mcp.wait ends. */
-enum { RETURN_MS = 1000, LOST_MAX = 32, VALUES_MAX = 64, HAS_TEXT = 1 };
+enum { RETURN_MS = 1000, VALUES_MAX = 64, HAS_TEXT = 1 };
 
 struct candidate {
 	const struct enclosing_call *call;
@@ -29,39 +28,8 @@ void enclosing_call_open(struct list *calls, struct enclosing_call *call)
 	static uint64_t opened;
 
 	call->number = ++opened;
+	buf_init(&call->given, CALL_GIVEN_MAX * sizeof(struct call_given));
 	list_append(calls, &call->link);
-}
-
-void enclosing_call_lose(struct list *calls, struct enclosing_call *call, int64_t ends_us)
-{
-	struct enclosing_call *copy = malloc(sizeof(*copy));
-
-	if (!copy)
-		return;
-	*copy = *call;
-	copy->is_lost = true;
-	copy->ends_us = ends_us;
-	buf_init(&call->arguments, 0);
-	list_append(calls, &copy->link);
-	enclosing_call_forget(calls, call->run.at, LOST_MAX);
-}
-
-void enclosing_call_forget(struct list *calls, const char *run, size_t kept)
-{
-	for (struct list *link = calls->previous, *before; link != calls; link = before) {
-		struct enclosing_call *call = list_entry(link, struct enclosing_call, link);
-
-		before = link->previous;
-		if (!call->is_lost || call->run.at != run)
-			continue;
-		if (kept) {
-			kept--;
-			continue;
-		}
-		list_remove(link);
-		buf_fini(&call->arguments);
-		free(call);
-	}
 }
 
 /* As a whole JSON value, or as a segment of a path or URL in one. */
@@ -105,10 +73,9 @@ static bool rules_out(const struct candidate *other, const struct candidate *own
 {
 	bool has_all = other->values & HAS_TEXT && !(own->values & ~other->values);
 
-	if (own->call->is_lost && !other->call->is_lost)
-		return has_all || !(own->values & HAS_TEXT);
-	return has_all && other->values != own->values &&
-	       (own->call->is_lost || !other->call->is_lost);
+	if (own->call->stage != other->call->stage)
+		return own->call->stage == CALL_LOST && (has_all || !(own->values & HAS_TEXT));
+	return has_all && other->values != own->values;
 }
 
 static bool is_twin(const struct enclosing_call *a, const struct enclosing_call *b)
@@ -120,7 +87,8 @@ static bool is_candidate(const struct request *request, const struct enclosing_c
 			 struct str run)
 {
 	return str_equal(call->run, run) && call->sent_us <= request->input.began_us &&
-	       (!call->is_lost || request->input.began_us < call->ends_us);
+	       (call->stage == CALL_AT_SERVER ||
+		(call->stage == CALL_LOST && request->input.began_us < call->ends_us));
 }
 
 /* Leaves input.calls as it is if no call is left. */

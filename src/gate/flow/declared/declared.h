@@ -36,6 +36,13 @@ struct declared_write {
 	bool has_renewed;	    /* a stored request has been offered them */
 	struct operation_id untold; /* the write that its wait under IF_UNTOLD was set for */
 
+	/* ../retry/slots.c */
+	unsigned slot_count; /* that its claim looks at; 0: its key has only one */
+	int64_t run; /* a digest, if an equal request of another run is another write; or 0 */
+	struct list link;
+	const struct request *request;
+	struct operation_id retried; /* the write that it is an identical retry of; or zero */
+
 	/* ../retry/scan.c */
 	struct str equal_item; /* a line for the refusal; or empty */
 
@@ -43,6 +50,7 @@ struct declared_write {
 	enum client_report stored_report; /* what the store may say that its client has had */
 	struct arena report_mem;	  /* during STEP_DELIVER */
 	enum step after_report;
+	bool is_deferred; /* its report is noted at its tool calls instead */
 };
 
 /* The request beside one stored write. */
@@ -64,6 +72,10 @@ enum step declared_read(struct request *request);
 
 /* Sets write->conflict. Such a request can get a stored write, but makes none. 0, FAIL_MEMORY. */
 int declared_find_conflict(const struct request *request, struct declared_write *write);
+
+/* In ../retry/slots.c: completes request->declared, if equal writes can be open at once.
+ * 0, FAIL_MEMORY. */
+int slots_begin(struct request *request);
 
 /* Completes request->command. 0, FAIL_MEMORY. */
 int declared_add_to_claim(struct request *request);

@@ -24,7 +24,9 @@ struct deliveries {
 	struct delivery_entry {
 		uint64_t tag;
 		int64_t written_us; /* monotonic */
+		int64_t run;	    /* see declared_write */
 	} entries[ENTRIES];
+	struct list requests; /* see deliveries_requests() */
 	struct shared_results shared[SHARED_ACTIONS_MAX];
 	size_t shared_count;
 };
@@ -33,9 +35,16 @@ struct deliveries *deliveries_new(void)
 {
 	struct deliveries *all = calloc(1, sizeof(*all));
 
-	if (all)
-		pthread_mutex_init(&all->lock, NULL);
+	if (!all)
+		return NULL;
+	pthread_mutex_init(&all->lock, NULL);
+	list_init(&all->requests);
 	return all;
+}
+
+struct list *deliveries_requests(struct deliveries *all)
+{
+	return &all->requests;
 }
 
 void deliveries_free(struct deliveries *all)
@@ -45,28 +54,36 @@ void deliveries_free(struct deliveries *all)
 	free(all);
 }
 
-/* Sets the entry to `next_us` if it is `expected_us`. Returns what it was; 0 stands for none. */
-static int64_t swap_entry(const struct request *request, const struct operation_id *id,
-			  enum client_report report, int64_t expected_us, int64_t next_us)
+/* Sets the entry to `next_us` if it is `expected_us`. Returns what it was; zero stands for none. */
+static struct delivery_entry swap_entry(const struct request *request,
+					const struct operation_id *id, enum client_report report,
+					int64_t expected_us, int64_t next_us)
 {
 	struct deliveries *all = request->worker->gate->deliveries;
 	uint64_t tag =
 		bytes_to_u64(id->bytes) + bytes_to_u64(id->bytes + OPERATION_ID_SIZE / 2) + report;
-	struct delivery_entry *entry = &all->entries[tag % ENTRIES];
-	int64_t found_us;
+	struct delivery_entry *entry = &all->entries[tag % ENTRIES], found;
 
 	pthread_mutex_lock(&all->lock);
-	found_us = entry->tag == tag ? entry->written_us : 0;
-	if (found_us == expected_us && found_us != next_us)
-		*entry = (struct delivery_entry){tag, next_us};
+	found = entry->tag == tag ? *entry : (struct delivery_entry){0};
+	if (found.written_us == expected_us && found.written_us != next_us)
+		*entry = (struct delivery_entry){tag, next_us, request->declared->run};
 	pthread_mutex_unlock(&all->lock);
-	return found_us;
+	return found;
 }
 
 bool delivery_is_later(const struct request *request, const struct operation_id *id,
 		       enum client_report report)
 {
-	return swap_entry(request, id, report, 0, 0) > request->input.began_us;
+	return swap_entry(request, id, report, 0, 0).written_us > request->input.began_us;
+}
+
+bool delivery_is_to_other_run(const struct request *request, const struct operation_id *id)
+{
+	const struct delivery_entry entry = swap_entry(request, id, REPORTS_SUCCESS, 0, 0);
+
+	return entry.written_us > request->input.began_us && entry.run &&
+	       entry.run != request->declared->run;
 }
 
 static void begin_report(struct request *request, enum client_report report)
@@ -79,7 +96,8 @@ static void begin_report(struct request *request, enum client_report report)
 /* Another request's report, as this one has read it, may be withdrawn or may have been. */
 static bool is_in_doubt(const struct request *request, enum client_report report)
 {
-	int64_t written_us = swap_entry(request, &request->command.operation.id, report, 0, 0);
+	int64_t written_us =
+		swap_entry(request, &request->command.operation.id, report, 0, 0).written_us;
 
 	return written_us == WITHDRAWN || written_us > request->input.began_us;
 }
@@ -87,15 +105,14 @@ static bool is_in_doubt(const struct request *request, enum client_report report
 /* A request from SQL gets no response. */
 static bool has_client(const struct request *request)
 {
-	return !request->input.intake && !request->must_settle && !request_has_left(request) &&
-	       !enclosing_call_is_lost(request);
+	return !request->input.intake && !request->must_settle && !request_has_left(request);
 }
 
 void delivery_add_to_settlement(struct request *request)
 {
 	if (!request->declared || !request->declared->claim.is_per_content ||
 	    (request->event != EVENT_SUCCEEDED && request->event != EVENT_ACCEPTED) ||
-	    !has_client(request))
+	    !has_client(request) || enclosing_call_defers(request))
 		return;
 	request->command.move.has_client = true;
 	begin_report(request, REPORTS_SUCCESS);
@@ -203,6 +220,12 @@ static bool precedes_answer(struct request *request)
 	if (request->must_settle)
 		return own->stored_report && request->step == STEP_SETTLE &&
 		       request->may_be_settled;
+	if (!own->stored_report && own->claim.is_per_content && enclosing_call_defers(request)) {
+		own->is_deferred = has_client(request) && report_of_answer(request);
+		if (own->is_deferred)
+			enclosing_call_give(request, report_of_answer(request));
+		return false;
+	}
 	if (!own->stored_report && !write->is_per_content && !tells_unknown(request))
 		return false;
 	report = has_client(request) ? report_of_answer(request) : REPORTS_NOTHING;
@@ -213,7 +236,8 @@ static bool precedes_answer(struct request *request)
 	     is_in_doubt(request, report)))
 		return true;
 	written_us = swap_entry(request, &write->id, report, NOT_WRITTEN,
-				env_monotonic_us(request->loop->env));
+				env_monotonic_us(request->loop->env))
+			     .written_us;
 	if (report == REPORTS_SUCCESS &&
 	    (write->is_reported || (written_us > 0 && written_us != NOT_WRITTEN)))
 		warn_if_shared(request);
@@ -225,7 +249,12 @@ bool step_deliver_precedes(struct request *request, enum step next)
 	request->declared->after_report = next;
 	if (next == STEP_ANSWER)
 		return precedes_answer(request);
-	return next == STEP_FINISH && request->declared->stored_report &&
+	if (next != STEP_FINISH)
+		return false;
+	list_remove(&request->declared->link);
+	if (request->declared->is_deferred && request->delivery == DELIVERY_FAILED)
+		enclosing_call_give(request, REPORTS_NOTHING);
+	return request->declared->stored_report &&
 	       (request->delivery == DELIVERY_FAILED || request->must_settle);
 }
 

@@ -6,6 +6,7 @@
  * write on any gateway. The sender's settlement does so, and any other request in STEP_DELIVER.
  * That step also withdraws the record if the client leaves in between. A request that overlaps
  * another's report stores its own, which that withdrawal does not undo.
+ * Beneath a tool call, the record waits for the call's own result (see enclosing_call.h).
  */
 #ifndef GATE_DECLARED_DELIVERY_H
 #define GATE_DECLARED_DELIVERY_H
@@ -32,6 +33,12 @@ size_t deliveries_list_shared(struct deliveries *all,
 /* Did the request arrive before this gateway wrote the response that the store has recorded? */
 bool delivery_is_later(const struct request *request, const struct operation_id *id,
 		       enum client_report report);
+
+/* Likewise for a success, if it went to a request of another run. See ../retry/slots.c. */
+bool delivery_is_to_other_run(const struct request *request, const struct operation_id *id);
+
+/* The open requests that have declared_write.run, by its `link`. First worker only. */
+struct list *deliveries_requests(struct deliveries *all);
 
 /* Completes the settlement in request->command. */
 void delivery_add_to_settlement(struct request *request);

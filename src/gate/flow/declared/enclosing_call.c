@@ -16,6 +16,15 @@ enum { ERROR_QUOTE_MAX = 200 };
 
 static struct str describe(const struct request *request, enum problem problem);
 
+static bool is_owner(const struct call_owners *owners, const struct enclosing_call *call)
+{
+	for (size_t i = 0; call->stage != CALL_DELIVERED && i < owners->count; i++) {
+		if (owners->numbers[i] == call->number)
+			return true;
+	}
+	return false;
+}
+
 /* The request's next call after `call`, or its first for NULL; or NULL. */
 static struct enclosing_call *next_call(const struct request *request, struct enclosing_call *call)
 {
@@ -26,10 +35,8 @@ static struct enclosing_call *next_call(const struct request *request, struct en
 	for (struct list *link = call ? call->link.next : owners->all->next; link != owners->all;
 	     link = link->next) {
 		call = list_entry(link, struct enclosing_call, link);
-		for (size_t i = 0; i < owners->count; i++) {
-			if (owners->numbers[i] == call->number)
-				return call;
-		}
+		if (is_owner(owners, call))
+			return call;
 	}
 	return NULL;
 }
@@ -46,10 +53,10 @@ bool enclosing_call_decides(const struct request *request)
 	       request->policy.action->is_implicit;
 }
 
-bool enclosing_call_is_lost(const struct request *request)
+bool enclosing_call_defers(const struct request *request)
 {
 	for_each_call (call, request) {
-		if (call->is_lost)
+		if (call->stage == CALL_LOST || call->given.len < call->given.max)
 			return true;
 	}
 	return false;
@@ -73,44 +80,58 @@ bool enclosing_call_can_tell(const struct request *request)
 	return next_call(request, NULL) != NULL;
 }
 
-static struct operation_id *find_given(struct enclosing_call *call,
-				       const struct operation_id *write)
+struct call_given *enclosing_call_given(const struct enclosing_call *call,
+					const struct operation_id *write)
 {
-	for (size_t i = 0; i < MIN(call->given_count, CALL_GIVEN_MAX); i++) {
-		if (operation_id_equal(&call->given[i], write))
-			return &call->given[i];
+	struct call_given *given = (struct call_given *)call->given.at;
+
+	for (size_t i = 0; i < call->given.len / sizeof(*given); i++) {
+		if (given[i].report && operation_id_equal(&given[i].write, write))
+			return &given[i];
 	}
 	return NULL;
 }
 
-bool enclosing_call_was_given(const struct request *request, const struct operation_id *write)
+/* The report now goes to these calls, in place of any that were lost. */
+void enclosing_call_give(const struct request *request, enum client_report report)
 {
+	const struct call_given given = {request->result.id, report,
+					 env_monotonic_us(request->loop->env)};
+	struct call_given *earlier;
+
+	list_for_each_entry (struct enclosing_call, call, request->input.calls->all, link) {
+		if (call->stage == CALL_LOST &&
+		    (earlier = enclosing_call_given(call, &given.write)))
+			earlier->report = REPORTS_NOTHING;
+	}
 	for_each_call (call, request) {
-		if (find_given(call, write))
-			return true;
+		earlier = enclosing_call_given(call, &given.write);
+		if (!earlier)
+			buf_append(&call->given, &given, sizeof(given));
+		else if (earlier->report != report)
+			*earlier = given;
 	}
-	return false;
 }
 
-static struct operation_id *find_lost(const struct request *request,
-				      const struct operation_id *write)
+/* The request may instead be a twin's first, or a cancelled call's retry. */
+bool enclosing_call_has_result(const struct request *request, const struct operation_id *write)
 {
-	const struct call_owners *owners = request->input.calls;
+	bool has_result = false;
 
-	list_for_each_entry (struct enclosing_call, call, owners->all, link) {
-		if (call->is_lost && request->input.began_us - call->ends_us < LOST_US &&
-		    str_equal(call->run, owners->run) && find_given(call, write))
-			return find_given(call, write);
+	if (!request->input.calls || request->input.calls->has_twin)
+		return false;
+	list_for_each_entry (struct enclosing_call, call, request->input.calls->all, link) {
+		if (call->stage == CALL_LOST && !is_owner(request->input.calls, call) &&
+		    enclosing_call_given(call, write))
+			return false;
 	}
-	return NULL;
-}
+	for_each_call (call, request) {
+		const struct call_given *given = enclosing_call_given(call, write);
 
-bool enclosing_call_was_lost(const struct request *request, const struct operation_id *write)
-{
-	const struct call_owners *owners = request->input.calls;
-
-	return owners && (find_lost(request, write) ||
-			  (owners->has_twin && enclosing_call_was_given(request, write)));
+		has_result |= given && given->report == REPORTS_SUCCESS &&
+			      given->at_us <= request->input.began_us;
+	}
+	return has_result;
 }
 
 bool enclosing_call_repeats(const struct request *request, const struct store_operation *write)
@@ -118,8 +139,7 @@ bool enclosing_call_repeats(const struct request *request, const struct store_op
 	int64_t op = id_op(&write->id);
 
 	for_each_call (call, request) {
-		if (call->first_op && call->first_op < op && op < call->own_op &&
-		    !find_given(call, &write->id))
+		if (call->first_op && call->first_op < op && op < call->own_op)
 			return env_wall_ms(request->loop->env) - write->updated_ms < LOST_US / 1000;
 	}
 	return false;
@@ -188,21 +208,6 @@ static void note(const struct request *request, struct enclosing_call *call, enu
 	}
 }
 
-/* The write's result or its refusal now goes to these calls, in place of any that were lost. */
-static void give(const struct request *request)
-{
-	const struct operation_id *write = &request->result.id;
-
-	if (operation_id_equal(write, &(struct operation_id){0}))
-		return;
-	for (struct operation_id *lost; (lost = find_lost(request, write));)
-		*lost = (struct operation_id){0};
-	for_each_call (call, request) {
-		if (!find_given(call, write))
-			call->given[call->given_count++ % CALL_GIVEN_MAX] = *write;
-	}
-}
-
 void enclosing_call_note(struct request *request)
 {
 	enum problem problem;
@@ -218,9 +223,6 @@ void enclosing_call_note(struct request *request)
 		request->result.problem.brief = refusal.at;
 	for_each_call (call, request)
 		note(request, call, problem, refusal);
-	if (problem == PROBLEM_POSSIBLE_REPEAT ||
-	    (!request->result.problem.problem && record_is_done(&request->command.operation)))
-		give(request);
 }
 
 static const char *lead_of(const struct request *request, enum problem problem)

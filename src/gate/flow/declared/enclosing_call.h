@@ -2,7 +2,8 @@
  * The tool calls during which a wrapped server sends its own HTTP writes. First worker only.
  *
  * Nothing in a request names its call, so call_owners.c ties it to the calls that may have made it.
- * The flow leaves notes at those calls, and mcp/write/server_writes.c presents them.
+ * The flow leaves notes at those calls, and mcp/write/server_writes.c presents them. A result that
+ * the server gets is stored as given only once the call's is; see mcp/session/ended_calls.c.
  */
 #ifndef GATE_ENCLOSING_CALL_H
 #define GATE_ENCLOSING_CALL_H
@@ -10,11 +11,11 @@
 #include "base/buf.h"
 #include "base/list.h"
 #include "gate/problem.h"
+#include "store/command.h"
 
 struct request;
-struct store_operation;
 
-enum { CALL_REFUSAL_SIZE = 1536, CALL_WRITE_SIZE = 200, CALL_GIVEN_MAX = 16 };
+enum { CALL_REFUSAL_SIZE = 1536, CALL_WRITE_SIZE = 200, CALL_GIVEN_MAX = 1024 };
 
 enum call_tie {
 	TIE_ONLY,      /* no other call can have made the write */
@@ -28,6 +29,19 @@ struct call_note {
 	char write[CALL_WRITE_SIZE]; /* its method and path */
 };
 
+/* A write's result or `possible-repeat`, which the server has had. */
+struct call_given {
+	struct operation_id write;
+	enum client_report report; /* REPORTS_NOTHING: a void entry */
+	int64_t at_us;		   /* monotonic */
+};
+
+enum call_stage {
+	CALL_AT_SERVER,
+	CALL_LOST,     /* a copy of an ended call, whose client has not had the server's response */
+	CALL_DELIVERED /* likewise, but it has */
+};
+
 struct enclosing_call {
 	/* The session's. It is linked while the server has the call. */
 	struct list link;
@@ -38,17 +52,15 @@ struct enclosing_call {
 	struct buf arguments; /* canonical JSON, while it is linked */
 	/* It repeats unknown calls: id_op() of the oldest, and of its own operation. Or 0. */
 	int64_t first_op, own_op;
-	bool is_answered;
-	bool is_lost; /* a copy of a call whose client gets no response */
+	bool needs_client; /* no stored result would answer its retry */
+	enum call_stage stage;
 
 	/* The flow's. */
 	struct operation_id sent; /* its latest write */
-	/* The latest writes whose result or `possible-repeat` its server got. */
-	struct operation_id given[CALL_GIVEN_MAX];
-	unsigned given_count;
-	bool has_write;	 /* of its own, which the run has counted */
-	bool met_write;	 /* such a write was the retry of an earlier one */
-	bool has_resent; /* and was sent although that one is unknown */
+	struct buf given;	  /* of struct call_given, while it is linked */
+	bool has_write;		  /* of its own, which the run has counted */
+	bool met_write;		  /* such a write was the retry of an earlier one */
+	bool has_resent;	  /* and was sent although that one is unknown */
 
 	struct call_note replay;
 	int64_t replayed_ms; /* when that write was made; or 0 */
@@ -74,10 +86,6 @@ struct call_owners {
 /* call_owners.c */
 
 void enclosing_call_open(struct list *calls, struct enclosing_call *call);
-/* The server may still write for a cancelled call, so a copy takes its place and its arguments. */
-void enclosing_call_lose(struct list *calls, struct enclosing_call *call, int64_t ends_us);
-/* Frees those copies, except the newest `kept`. `run` is the session's own string. */
-void enclosing_call_forget(struct list *calls, const char *run, size_t kept);
 
 /* Sets input.calls if `calls` has one of the run, and then fits the request's wait to it.
  * 0, FAIL_MEMORY. */
@@ -90,17 +98,21 @@ int enclosing_call_match(struct request *request);
 /* Is it a write that a profile protects by itself, during a tool call? The call's rule applies. */
 bool enclosing_call_decides(const struct request *request);
 
-/* Was one of its calls cancelled? Then its response may reach no model. */
-bool enclosing_call_is_lost(const struct request *request);
+/* Does its response count as given only when one of its calls is delivered? */
+bool enclosing_call_defers(const struct request *request);
+
+/* Then its server is about to get that report. REPORTS_NOTHING takes it back. */
+void enclosing_call_give(const struct request *request, enum client_report report);
+
+/* NULL if the call's server has had no report of that write. */
+struct call_given *enclosing_call_given(const struct enclosing_call *call,
+					const struct operation_id *write);
 
 /* Will each of its open calls take its refusal to the model, and is there one? */
 bool enclosing_call_can_tell(const struct request *request);
 
-/* Has one of its calls had that write's refusal or result? Its model cannot have read that yet. */
-bool enclosing_call_was_given(const struct request *request, const struct operation_id *write);
-
-/* Did that write's result or refusal last go to a cancelled call, or perhaps to a twin? */
-bool enclosing_call_was_lost(const struct request *request, const struct operation_id *write);
+/* Had its own call that write's result before it arrived? Then it asks for another write. */
+bool enclosing_call_has_result(const struct request *request, const struct operation_id *write);
 
 /* Was that write made since a call that its own repeats, and whose outcome is unknown? */
 bool enclosing_call_repeats(const struct request *request, const struct store_operation *write);

@@ -56,6 +56,8 @@ enum step declared_read(struct request *request)
 	request->rules.has_unique = true;
 	request->rules.unique = write->key.digest;
 	request->rules.unique_ms = request->policy.action->unique.for_ms;
+	if (slots_begin(request) != 0)
+		return request_problem(request, PROBLEM_OVERLOADED, MEMORY_EXHAUSTED);
 	return STEP_CLAIM;
 }
 

@@ -106,7 +106,10 @@ static void describe_match(struct request *request, struct retry *retry)
 	request->decided.is_keyed_retry = match->is_keyed_retry;
 	request->decided.is_dropped_repeat =
 		request->declared->claim.is_per_content && request->rules.unique_ms &&
-		write_is_done(hit->write) && hit->record->is_reported && !match->is_keyed_retry;
+		write_is_done(hit->write) && !match->is_keyed_retry &&
+		(hit->record->is_reported || enclosing_call_has_result(request, &hit->record->id));
+	if (retry->facts.request == REQUEST_IDENTICAL)
+		request->declared->retried = hit->record->id;
 	if (match->sender.relation == SENDER_SAME)
 		declared_name_differences(request, match);
 }
@@ -118,12 +121,22 @@ bool business_key_compare(struct request *request, struct retry *retry, enum ste
 	int r;
 
 	retry->facts.key = RETRY_BY_BUSINESS_KEY;
+	if (claim->ended && request->role != AS_SUBMITTER &&
+	    slots_is_taken(request, claim->ended)) {
+		reset_claim(request);
+		claim->awaited = (struct operation_id){0};
+		return go_to(STEP_RECLAIM, out_step);
+	}
 	if (claim->ended || request->role == AS_SUBMITTER)
 		return compare_own(request, retry, out_step);
 	reset_claim(request);
 	for (size_t i = 0; i < claim->count; i++)
 		judge_by_arrival(request, &claim->lookups[i]);
-	r = find_match(request, &retry->match, &reuses);
+	r = slots_select(request);
+	if (r == SLOTS_ADDED)
+		return go_to(STEP_RECLAIM, out_step);
+	if (r == 0)
+		r = find_match(request, &retry->match, &reuses);
 	if (r != 0)
 		return go_to(request_problem(request,
 					     r == FAIL_MEMORY ? PROBLEM_OVERLOADED
@@ -131,6 +144,7 @@ bool business_key_compare(struct request *request, struct retry *retry, enum ste
 					     NULL),
 			     out_step);
 	request->decided = (struct declared_result){0};
+	request->declared->retried = (struct operation_id){0};
 	if (retry->match.hit)
 		describe_match(request, retry);
 	if (reuses)
@@ -178,10 +192,10 @@ static int compare_declared(struct request *request, struct declared_match *matc
 {
 	const struct declared_write *own = request->declared;
 	const struct store_operation *write = match->hit->record;
-	const struct sender_rules rules = {.settings = request->policy.settings,
-					   .action = request->policy.action,
-					   .is_same_key =
-						   hash_equal(&match->hit->key, &own->key.digest)};
+	const struct sender_rules rules = {
+		.settings = request->policy.settings,
+		.action = request->policy.action,
+		.is_same_key = hash_equal(&match->hit->key, &request->rules.unique)};
 	const struct header_sections stored = header_digests_split(write->header_digests);
 	struct str fields;
 	int r = vault_unseal(request->worker->gate->vault, FIELD_DIGESTS_PLACE, stored.fields,
@@ -275,7 +289,6 @@ static void judge_by_arrival(struct request *request, struct declared_lookup *lo
 	struct declared_hit *hit = &lookup->hit;
 	const struct store_operation *write = hit->record;
 	bool is_in_call = request->declared->claim.is_in_call;
-	bool was_lost = write && enclosing_call_was_lost(request, &write->id);
 
 	if (is_in_call && hit->is_past_hold && !write->is_followed &&
 	    promise_hold_lasts(request, write)) {
@@ -283,14 +296,13 @@ static void judge_by_arrival(struct request *request, struct declared_lookup *lo
 		hit->holds_key = true;
 	}
 	hit->is_untold = hit->is_untold && (request->input.is_tool_call || is_in_call) &&
-			 (was_lost || enclosing_call_was_given(request, &write->id) ||
-			  !arrival->was_repeat_refused || !write->was_repeat_refused ||
+			 (!arrival->was_repeat_refused || !write->was_repeat_refused ||
 			  !operation_id_equal(&arrival->write, &write->id) ||
 			  delivery_is_later(request, &write->id, REPORTS_UNKNOWN));
 	if (!is_live_content_write(hit) || hit->is_past_hold)
 		return;
 	hit->holds_key |=
-		was_lost || arrival->held_key || !operation_id_equal(&arrival->write, &write->id) ||
+		arrival->held_key || !operation_id_equal(&arrival->write, &write->id) ||
 		has_client_key(&request->declared->claim, write) ||
 		enclosing_call_repeats(request, write) ||
 		(write->is_reported && delivery_is_later(request, &write->id, REPORTS_SUCCESS));
@@ -442,7 +454,7 @@ static bool fits_operation(const struct request *request, const struct declared_
 
 	if (record_is_suspended(hit->record) && hit->record->is_asked)
 		return true; /* the stored request is sent */
-	return hash_equal(&hit->key, &request->declared->key.digest) &&
+	return hash_equal(&hit->key, &request->rules.unique) &&
 	       hash_equal(&hit->record->fingerprint, &request->fingerprint) &&
 	       (!approval->needed || approval->unless_known) &&
 	       (hit->record->has_hold || !action->unique.has_hold) &&

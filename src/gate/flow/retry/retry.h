@@ -34,6 +34,16 @@ bool business_key_prepare(struct request *request, const struct retry *retry, en
 /* Prepares the claim for RETRY_SEND or RETRY_CONTINUE. */
 void business_key_plan_send(struct request *request, const struct declared_match *match);
 
+/*
+ * In slots.c: makes the request's slot its first lookup, and clears the hits that are not its own.
+ * 0, FAIL_MEMORY, or SLOTS_ADDED if it must first look again.
+ */
+enum { SLOTS_ADDED = 1 };
+int slots_select(struct request *request);
+
+/* Is that write's result another request's, so that this one needs a write of its own? */
+bool slots_is_taken(const struct request *request, const struct store_operation *write);
+
 /* RETRY_RECOVER; in recover.c. */
 enum step retry_recover(struct request *request);
 

@@ -138,6 +138,7 @@ static int find_operation(struct ledger *ledger, const struct store_command *cla
 {
 	switch (lookup->kind) {
 	case LOOKUP_BUSINESS_KEY:
+	case LOOKUP_OTHER_SLOT:
 		return ledger->rows->find_hash(ledger, KIND_IDENTITY, &lookup->hash, out_op);
 	case LOOKUP_IDEMPOTENCY_KEY:
 		return find_token(ledger, claim, claim->claim.declared->token, out_op,
