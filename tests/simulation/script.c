@@ -203,9 +203,10 @@ static void check_structure(const char *path, const struct script *script)
 		else if (!script_is_server(script))
 			check_contract_line(path, script, line);
 		else if (line->level == LEVEL_CLIENT
-				 ? line->kind != &mcp_client || clients > 1
+				 ? (line->kind != &mcp_client && line->kind != &run_client) ||
+					   clients > 1
 				 : line->level == LEVEL_STEP && line != script->lines + 1)
-			die("%s: a server's script has one client of kind mcp, and one step", path);
+			die("%s: a profile's script has one mcp or run client, and one step", path);
 	}
 	if (!clients || clients > CLIENTS_MAX)
 		die("%s: a script needs 1 to %d clients", path, CLIENTS_MAX);

@@ -1,16 +1,12 @@
-/* The host, its server and the forge (see server.h). */
+/* The host and its server (see server.h). */
 #include "server.h"
+#include "forge.h"
 
 #include "attach/control.h"
-#include "base/env.h"
 
 #include <stdio.h>
 
-#define FILE_TEXT                                                                                  \
-	"version: 2\nundeclared: record\nlog: {level: warning}\nmcp_servers: {git: {}}\n"          \
-	"upstreams: {default: {url: 'http://" SECOND_HOST "'}}\n"
-
-enum { DEADLINE_S = 590, FORBIDDEN_SEARCH = 2 };
+enum { SERVER_CRASHES = 2 };
 
 static const char repeated[] = "53. A server's write is repeated only after its model was told";
 static const char undecided[] = "54. A write that a probe can decide is never left to the model";
@@ -22,14 +18,14 @@ static const struct endpoint routes[] = {{"comment", "POST", .has_marker = true}
 static struct {
 	struct client *host;
 	struct socket *pipe, *request; /* the server's */
-	struct str call_id, comments;
-	int server_tries;
-	int writes;  /* that the forge has made or will make */
+	struct str call_id;
+	int server_tries, status;
+	int wanted_writes; /* once the host calls again on purpose; or 0 */
 	int excuses; /* refusals that the model has read, and crashes that may have hidden one */
 	int64_t last_crash;
-	bool was_forbidden;
+	bool has_replied; /* the server, to the open call */
+	bool has_crossed; /* a cancellation and a result may have */
 	bool has_success; /* the server has had one */
-	bool has_refusal; /* it has had possible-repeat during the open call */
 } state;
 
 static void call(void *unused);
@@ -48,15 +44,33 @@ bool script_is_server(const struct script *script)
 	return script->lines[1].route == &routes[0] || script->lines[1].route == &routes[1];
 }
 
+static void generate_runs(uint64_t seed, struct script *out)
+{
+	struct str outline = STR("client run queue=2|3; step comment pause=0|0|100|400");
+
+	for (int left = 2 + random_below(&seed, 5); left > 0; left--)
+		outline = text_of("%s; attempt latency=0|300|300|2000 backoff=0|0|400 "
+				  "skip=0|skip=0|lose_request|lose_response|fail_before|fail_after|"
+				  "fail_early=40000 crash=0|0|0|0|0|0|40|4000 slow_commit=0|0|400 "
+				  "timeout=0|0|200|500 new_run=0|0|1",
+				  outline.at);
+	script_from_outline(outline.at, &seed, out);
+}
+
 void server_generate(uint64_t seed, struct script *out)
 {
 	struct str outline = STR("client mcp tools=0|1; step comment|command");
 
+	if (seed % 4 == 0) {
+		generate_runs(seed, out);
+		return;
+	}
 	for (int left = 1 + random_below(&seed, 3); left > 0; left--)
 		outline = text_of("%s; attempt latency=0|300|15000 resends=0|0|2 backoff=0|0|5000 "
-				  "lose_request|lose_response|fail_before|fail_after|"
+				  "skip=0|skip=0|lose_request|lose_response|fail_before|fail_after|"
 				  "fail_early=40000 bad_search=0|0|0|1|2 crash=0|0|0|0|40|4000 "
-				  "slow_commit=0|0|400 timeout=0|0|0|200",
+				  "slow_commit=0|0|400 timeout=0|0|200|600 disconnect=0|1|2 "
+				  "hesitate=0|500 cancel=0|0|0|1",
 				  outline.at);
 	script_from_outline(outline.at, &seed, out);
 }
@@ -66,88 +80,23 @@ static int option(enum option which)
 	return state.host->attempt->option[which];
 }
 
-/* The forge */
-
-struct arrival {
-	struct socket *socket;
-	struct str text; /* as JSON */
-	const int *option;
-};
-
-static void commit(void *argument)
+/* A crash can lose a withdrawal, or the outcome of a tool that has an action. */
+static bool crash_excuses(void)
 {
-	const struct arrival *arrival = argument;
-	char at[25];
-
-	time_format(env_wall_ms(&env_machine), at);
-	trace("forge", "EXECUTES a write");
-	state.comments = text_of("%s%s{\"id\":%d,\"body\":%s,\"created_at\":\"%s\"}",
-				 state.comments.at, state.comments.len ? "," : "",
-				 (int)state.comments.len + 1, arrival->text.at, at);
+	return world.crashed && (state.has_crossed || world.script->lines->option[TOOLS]);
 }
 
-static void respond(void *argument)
+static const int *check_write(struct str unused)
 {
-	struct arrival *arrival = argument;
-	const int *fault = arrival->option;
-
-	if (fault[FAIL_EARLY])
-		event_after((int64_t)fault[FAIL_EARLY] * MS, commit, arrival);
-	else if (!fault[LOSE_REQUEST] && !fault[FAIL_BEFORE])
-		commit(arrival);
-	if (fault[LOSE_REQUEST] || fault[LOSE_RESPONSE])
-		socket_close(arrival->socket);
-	else if (fault[FAIL_BEFORE] || fault[FAIL_AFTER] || fault[FAIL_EARLY])
-		upstream_send(arrival->socket, 504, "", "{}");
-	else
-		upstream_send(arrival->socket, 201, "", "{\"id\":0}");
-}
-
-static void count_crash(void)
-{
-	state.excuses += world.crashed > state.last_crash;
+	state.excuses += crash_excuses() && world.crashed > state.last_crash;
 	state.last_crash = world.crashed;
-}
-
-static void receive_write(struct socket *socket, struct str request)
-{
-	struct arrival *arrival = scratch(sizeof(*arrival));
-	struct str text = SPAN_AT(http_body(request), "body");
-
-	*arrival = (struct arrival){socket, text_of("%.*s", STR_ARG(text)),
-				    state.host->attempt->option};
-	count_crash();
-	if (state.writes > state.excuses)
+	if (forge.writes > state.excuses && !state.wanted_writes)
 		violate(repeated, STR("the forge gets the write again"));
-	if (state.has_success && !world.crashed)
+	if (state.has_success && !crash_excuses() && !state.wanted_writes)
 		violate(repeated, STR("a write that is known to have succeeded is repeated"));
-	if (state.writes)
+	if (forge.writes)
 		count("server: a write is repeated");
-	state.writes += !option(LOSE_REQUEST) && !option(FAIL_BEFORE);
-	event_after((int64_t)option(LATENCY) * MS, respond, arrival);
-}
-
-static void serve_forge(void *argument)
-{
-	struct socket *socket = argument;
-	struct str request = http_take(socket);
-
-	if (str_starts_with(request, STR("POST "))) {
-		receive_write(socket, request);
-	} else if (request.len && option(BAD_SEARCH) == FORBIDDEN_SEARCH) {
-		state.was_forbidden = true;
-		upstream_send(socket, 403, "", "{}");
-	} else if (request.len && option(BAD_SEARCH)) {
-		upstream_send(socket, 503, "", "{}");
-	} else if (request.len) {
-		upstream_send(socket, 200, "", text_of("[%s]", state.comments.at).at);
-	}
-}
-
-static bool accept_at_forge(struct socket *socket)
-{
-	socket->on_ready = serve_forge;
-	return true;
+	return state.host->attempt->option;
 }
 
 /* The server */
@@ -156,23 +105,22 @@ static void on_response(void *argument);
 
 static void post(void)
 {
-	const char *body = state.host->step->route->has_marker ? "{\"body\":\"Looks good.\"}"
-							       : "{\"body\":\"/approve\"}";
-
 	socket_close(state.request);
-	state.request = socket_pair(on_response, NULL);
-	run_hand_over(state.host, UPSTREAM_HOST, state.request->peer);
-	socket_write(state.request,
-		     text_of("POST /api/v1/repos/o/r/issues/1/comments HTTP/1.1\r\n"
-			     "Host: " UPSTREAM_HOST "\r\nContent-Type: application/json\r\n"
-			     "Content-Length: %zu\r\n\r\n%s",
-			     strlen(body), body));
+	state.request = forge_post(state.host, on_response);
 }
 
 static void reply(const char *result)
 {
 	socket_write(state.pipe,
 		     jsonrpc(text_of("\"id\":%s,\"result\":%s", state.call_id.at, result).at));
+}
+
+static void reply_with_status(void *unused)
+{
+	state.has_replied = true;
+	reply(text_of("{\"isError\":%s,\"content\":[{\"type\":\"text\",\"text\":\"%d\"}]}",
+		      state.status == 201 ? "false" : "true", state.status)
+		      .at);
 }
 
 /* It reports only the status, and so leaves the rest to the gateway. */
@@ -189,24 +137,24 @@ static void on_response(void *argument)
 	state.request = NULL;
 	state.has_success |= status == 201;
 	if (str_contains(response, STR("possible-repeat")) && state.host->step->route->has_marker &&
-	    !state.was_forbidden)
+	    !forge.was_forbidden)
 		violate(undecided, STR("a marked write is refused as a possible repeat"));
 	if (state.pipe->has_eof || !state.call_id.len)
 		return;
-	state.has_refusal |= str_contains(response, STR("possible-repeat"));
+	state.status = status;
 	if (status != 201 && gateway_is_ready() && state.server_tries++ < option(RESENDS))
 		post();
 	else
-		reply(text_of("{\"isError\":%s,\"content\":[{\"type\":\"text\",\"text\":\"%d\"}]}",
-			      status == 201 ? "false" : "true", status)
-			      .at);
+		event_after((int64_t)option(HESITATE) * MS, reply_with_status, NULL);
 }
 
 static void serve_pipe(void *argument)
 {
 	for (struct str line; argument == state.pipe && (line = line_take(state.pipe)).len;) {
-		if (str_contains(line, STR("notifications/cancelled")))
+		if (str_contains(line, STR("notifications/cancelled"))) {
 			state.call_id = STR(""); /* its request goes on, but it does not reply */
+			event_cancel(reply_with_status, NULL);
+		}
 		if (!SPAN_AT(line, "id").len || state.pipe->has_eof)
 			continue;
 		state.call_id = text_of("%.*s", STR_ARG(SPAN_AT(line, "id")));
@@ -216,6 +164,14 @@ static void serve_pipe(void *argument)
 		else
 			reply("{\"protocolVersion\":\"2025-06-18\",\"tools\":[]}");
 	}
+}
+
+static void end_server(void)
+{
+	event_cancel(reply_with_status, NULL);
+	socket_close(state.request);
+	socket_close(state.pipe);
+	state.request = NULL;
 }
 
 /* The host */
@@ -231,13 +187,46 @@ static void press_stop(void *unused)
 
 	count("server: the user stops a call");
 	host->is_waiting = false;
-	state.excuses += state.has_refusal; /* the refusal and the cancellation have crossed */
+	state.has_crossed |= state.has_replied;
 	socket_write(host->connection,
 		     jsonrpc(text_of("\"method\":\"notifications/cancelled\","
 				     "\"params\":{\"requestId\":%d,\"reason\":\"user\"}",
 				     host->call_id)
 				     .at));
 	event_after((int64_t)option(BACKOFF) * MS + 100 * MS, call, NULL);
+}
+
+static void interrupt(void *unused)
+{
+	struct client *host = state.host;
+
+	if (!option(DISCONNECT) || host->connection->input.len) {
+		press_stop(NULL);
+		return;
+	}
+	count(option(DISCONNECT) == SERVER_CRASHES ? "server: it crashes"
+						   : "server: its host goes");
+	if (option(DISCONNECT) == SERVER_CRASHES) {
+		end_server();
+		return;
+	}
+	host->is_waiting = false;
+	client_disconnect(host);
+	event_after((int64_t)option(BACKOFF) * MS + 100 * MS, call, NULL);
+}
+
+/* Returns whether the host calls again. */
+static bool wants_another(void)
+{
+	if (forge.writes < state.wanted_writes)
+		violate(stuck, STR("a second write that the model wants is not made"));
+	if (state.wanted_writes || world.crashed || world.script->lines->option[TOOLS] ||
+	    state.host->attempt->level != LEVEL_END)
+		return false;
+	count("server: a second write is wanted");
+	state.wanted_writes = forge.writes + 1;
+	call(NULL);
+	return true;
 }
 
 static void read_result(struct str line)
@@ -253,7 +242,7 @@ static void read_result(struct str line)
 	state.excuses += str_contains(content, STR("possible-repeat"));
 	if (str_contains(content, STR("operator")))
 		violate(stuck, STR("the model is sent to an operator"));
-	if (str_contains(content, STR("An equal item")) && !state.comments.len)
+	if (str_contains(content, STR("An equal item")) && !forge.comments.len)
 		violate(undecided, STR("the refusal quotes an item that does not exist"));
 }
 
@@ -268,12 +257,18 @@ static void on_result(void *argument)
 	    (!line.len && !host->connection->has_eof))
 		return;
 	host->is_waiting = false;
-	event_cancel(press_stop, NULL);
+	event_cancel(interrupt, NULL);
+	if (line.len && option(CANCEL) && !world.script->lines->option[TOOLS]) {
+		press_stop(NULL);
+		return;
+	}
 	read_result(line);
 	if (str_equal(SPAN_AT(line, "result", "isError"), STR("false"))) {
 		trace(host->name, "gets a result");
-		if (!state.comments.len)
+		if (!forge.comments.len)
 			violate(repeated, STR("a success has no effect"));
+		if (wants_another())
+			return;
 		event_cancel(miss_deadline, NULL);
 		world.pending--;
 		return;
@@ -287,6 +282,7 @@ static void wrap_server(struct client *host)
 	int pipes[ATTACH_PIPES];
 
 	client_disconnect(host);
+	end_server();
 	run_attach(host);
 	snprintf(hello.own_run, sizeof(hello.own_run), "%s", run_id(host).at);
 	host->connection = socket_pair(on_result, host);
@@ -309,7 +305,7 @@ static void call(void *unused)
 		return;
 	}
 	host->attempt += host->attempt->level != LEVEL_END;
-	if (!host->connection || host->connection->has_eof)
+	if (!host->connection || host->connection->has_eof || !state.pipe->holders)
 		wrap_server(host);
 	trace(host->name, "calls the tool");
 	host->is_waiting = true;
@@ -318,9 +314,9 @@ static void call(void *unused)
 				     "{\"name\":\"comment\",\"arguments\":{}}",
 				     ++host->call_id)
 				     .at));
-	state.has_refusal = false;
+	state.has_replied = false;
 	if (option(TIMEOUT))
-		event_after((int64_t)option(TIMEOUT) * MS, press_stop, NULL);
+		event_after((int64_t)option(TIMEOUT) * MS, interrupt, NULL);
 	history_inject_at_gateway(host->attempt->option);
 }
 
@@ -331,10 +327,14 @@ void server_start(void)
 						    "actions: {comment: {tool: git/comment, "
 						    "unique: {per: content, hold: 0s}}}\n"
 								 : FILE_TEXT,
-					    accept_at_forge};
+					    forge_accept};
 
+	if (lines->kind == &run_client) {
+		runs_start();
+		return;
+	}
 	memset(&state, 0, sizeof(state));
-	state.comments = STR("");
+	forge = (struct forge){check_write, STR("")};
 	state.host = client_add(lines);
 	state.host->step = state.host->attempt = lines + 1;
 	gateway_set_up(&setup);

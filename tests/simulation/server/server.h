@@ -3,6 +3,11 @@
  *
  * The script has one client of kind `mcp`, and one step: `comment`, or `command`, which can carry
  * no marker. Each attempt is a call. With `tools`, the tool has an action with `hold`.
+ * The server replies after `hesitate`. The host cancels at `timeout`, or with `disconnect` goes;
+ * 2: the server crashes instead. Without `tools`, `cancel` crosses the result.
+ *
+ * A client of kind `run` stands for `queue` jobs, which start `pause` apart and post that comment
+ * themselves. They take the attempts in turn. With `new_run`, a timeout restarts the job.
  */
 #ifndef SIMULATION_SERVER_H
 #define SIMULATION_SERVER_H
