@@ -36,10 +36,10 @@ enum origin_flag {
 	ORIGIN_TRACKED = 1,    /* `request` and `principal` are set */
 	ORIGIN_IMPLICIT = 2,   /* sent without Authorization or an explicitly named carrier */
 	ORIGIN_PASSWORD = 4,   /* the principal is a password, which two users may share */
-	ORIGIN_RANDOM_KEY = 8, /* the idempotency key contains a random UUID */
+	ORIGIN_RANDOM_KEY = 8, /* the idempotency key contains a random UUID or a ULID */
 	ORIGIN_REPEATED = 16,  /* the store's: an older operation has the same `request` */
 	ORIGIN_ONE_SENDER =
-		32, /* the key is only a random UUID, found nowhere else in the request */
+		32, /* the key is only a random UUID or ULID, found nowhere else in the request */
 
 	/* Only version 1 set these. They say nothing about the origin. */
 	ORIGIN_TASK = 64,	/* it is a write of a task */

@@ -10,7 +10,10 @@
 #define HYPHENATED "xxxxxxxx-xxxx-Vxxx-Nxxx-xxxxxxxxxxxx"
 #define BARE	   "xxxxxxxxxxxxVxxxNxxxxxxxxxxxxxxx"
 
-enum { UUID_DIGITS = sizeof(BARE) - 1 };
+#define HEX_DIGITS  "0123456789ABCDEFabcdef"
+#define ULID_DIGITS HEX_DIGITS "GHJKMNPQRSTVWXYZghjkmnpqrstvwxyz"
+
+enum { UUID_DIGITS = sizeof(BARE) - 1, ULID_LENGTH = 26, ULID_TIME_LENGTH = 10 };
 
 static const char sdk_prefixes[] =
 	"stripe-node-retry- stainless-node-retry- stainless-python-retry- stainless-java-retry- "
@@ -71,6 +74,32 @@ bool key_is_uuid(struct str key)
 	return uuid_of(key).len > 0;
 }
 
+/* Its time is after 2004, and its random part is not a padded counter or a hexadecimal digest. */
+static bool is_ulid(struct str word)
+{
+	struct str random = str_from_index(word, ULID_TIME_LENGTH);
+
+	return word.len == ULID_LENGTH && str_span(word, ULID_DIGITS) == word.len &&
+	       str_span(word, "0") == 1 && str_span(random, HEX_DIGITS) < random.len;
+}
+
+bool key_has_ulid(struct str key)
+{
+	for (size_t start = 0, at = 0; key.len && at <= key.len; at++) {
+		if (at < key.len && ascii_is_word(key.at[at], ""))
+			continue;
+		if (is_ulid(str_of(key.at + start, at - start)))
+			return true;
+		start = at + 1;
+	}
+	return false;
+}
+
+bool key_is_generated(struct str key)
+{
+	return key_is_uuid(key) || is_ulid(key);
+}
+
 bool key_is_hex(struct str key)
 {
 	return key.len == UUID_DIGITS &&
@@ -102,7 +131,7 @@ static bool begins_with_digits(struct str text, const char *digits)
 {
 	size_t at = 0;
 
-	for (size_t i = 0; i < UUID_DIGITS; i++, at++) {
+	for (size_t i = 0; digits[i]; i++, at++) {
 		if (i > 0 && at < text.len && (text.at[at] == '-' || text.at[at] == '_'))
 			at++;
 		else if (i > 0 && str_starts_with_nocase(str_from_index(text, at), STR("%2D")))
@@ -117,7 +146,7 @@ static size_t occurrences(struct str text, const char *digits)
 {
 	size_t count = 0;
 
-	for (size_t i = 0; i + UUID_DIGITS <= text.len; i++)
+	for (size_t i = 0; i + ULID_LENGTH <= text.len; i++)
 		count += ascii_lower(text.at[i]) == digits[0] &&
 			 ascii_lower(text.at[i + 1]) == digits[1] &&
 			 begins_with_digits(str_from_index(text, i), digits);
@@ -126,15 +155,15 @@ static size_t occurrences(struct str text, const char *digits)
 
 bool key_is_random(const struct keyed_request *request)
 {
-	struct str uuid = uuid_of(request->key);
-	char digits[UUID_DIGITS] = {0};
+	struct str id = is_ulid(request->key) ? request->key : uuid_of(request->key);
+	char digits[UUID_DIGITS + 1] = {0};
 	size_t count = 0;
 
-	if (!uuid.len)
+	if (!id.len)
 		return false;
-	for (size_t i = 0; i < uuid.len; i++) {
-		if (uuid.at[i] != '-')
-			digits[count++] = ascii_lower(uuid.at[i]);
+	for (size_t i = 0; i < id.len; i++) {
+		if (id.at[i] != '-')
+			digits[count++] = ascii_lower(id.at[i]);
 	}
 	for (size_t i = 0; i < request->field_count; i++) {
 		const struct http_field *field = &request->fields[i];

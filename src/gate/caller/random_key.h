@@ -18,6 +18,9 @@ struct keyed_request {
 /* Is the key a random (version 4 or 7) UUID, alone or after a known SDK's prefix? */
 bool key_is_uuid(struct str key);
 
+/* The same, or a ULID. */
+bool key_is_generated(struct str key);
+
 /* Is it 32 hexadecimal digits? One MD5 digest in 32 looks like a random UUID without hyphens. */
 bool key_is_hex(struct str key);
 
@@ -31,13 +34,16 @@ bool key_may_be_automatic(struct str key, struct str user_agent);
 bool key_is_automatic(struct str key);
 
 /*
- * Does key_is_uuid() hold, and is the UUID found nowhere else in the request? One that also names
- * an order or an event may be shared by several senders.
+ * Does key_is_generated() hold, and is the ID found nowhere else in the request? One that also
+ * names an order or an event may be shared by several senders.
  */
 bool key_is_random(const struct keyed_request *request);
 
 /* Does the key contain a random UUID anywhere, with or without hyphens? */
 bool key_has_random_uuid(struct str key);
+
+/* Is one of its words a ULID? */
+bool key_has_ulid(struct str key);
 
 #define AWS_TOKEN_FIELDS                                                                           \
 	"ClientToken clientToken ClientRequestToken clientRequestToken "                           \

@@ -54,7 +54,7 @@ static void hash_content(struct mcp_call *call, struct recorded_write *write)
 	editor_init(&scratch);
 	hasher = hasher_of(call->caller.account);
 	hasher_add_part(&hasher, write->path);
-	hasher_add_part(&hasher, key_is_uuid(key) || key_is_hex(key) ? STR("") : key);
+	hasher_add_part(&hasher, key_is_generated(key) || key_is_hex(key) ? STR("") : key);
 	hasher_add_number(&hasher, (uint64_t)(call->envelope ? call->envelope->tenant
 							     : call->session->hello.server));
 	hasher_add_number(&hasher, mcp_similar_digest(&scratch, arguments));

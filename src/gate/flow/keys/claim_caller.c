@@ -60,17 +60,17 @@ static int read_body_flags(const struct request *request, unsigned *flags)
 {
 	const struct request_input *input = &request->input;
 	bool is_anonymous = input->caller.evidence.is_anonymous;
-	bool is_uuid = key_is_uuid(key_as_sent(request));
+	bool is_generated = key_is_generated(key_as_sent(request));
 	struct fingerprint_error unused;
 	struct buf room = {0};
 	struct str body;
 	int r;
 
-	if (!is_anonymous && !is_uuid)
+	if (!is_anonymous && !is_generated)
 		return 0;
 	r = coding_decode(request_header(request, STR("Content-Encoding")), input->body,
 			  request->policy.max_body, &room, &body, &unused);
-	if (is_uuid && !request->is_body_opaque &&
+	if (is_generated && !request->is_body_opaque &&
 	    has_random_key(request, r == 0 ? body : input->body))
 		*flags |= HEADERS_RANDOM_KEY;
 	if (is_anonymous && (r != 0 || request->is_body_opaque))
@@ -204,7 +204,9 @@ static void describe_origin(const struct request *request, const struct hash *co
 	origin->principal = origin_principal(origin, &evidence->principal);
 	origin->flags |= ORIGIN_TRACKED | (evidence->is_implicit ? ORIGIN_IMPLICIT : 0u) |
 			 (evidence->is_password ? ORIGIN_PASSWORD : 0u) |
-			 (key_has_random_uuid(request->token) ? ORIGIN_RANDOM_KEY : 0u);
+			 (key_has_random_uuid(request->token) || key_has_ulid(request->token)
+				  ? ORIGIN_RANDOM_KEY
+				  : 0u);
 	if (header_digests_flags(request->headers.digests) & HEADERS_RANDOM_KEY ||
 	    (request->is_body_opaque && has_random_key(request, request->input.body)))
 		origin->flags |= ORIGIN_ONE_SENDER;
