@@ -124,6 +124,7 @@ def test_idle_gateway_exits_and_console_restarts_it_with_its_configuration(host,
     wait_gone([host.gateway_pid()])
     assert not (host.data / 'gate.sock').exists()
     host.declare(mcp={'idle': '1h'})
+    assert host.run('stop', '--config', host.home / 'counterfoil.yaml').returncode == 0  # trusts the edit
     assert '/#/link/' in host.run('console').stdout
     assert str(host.home / 'counterfoil.yaml') in pathlib.Path(f'/proc/{host.gateway_pid()}/cmdline').read_text()
     assert (outcome(host.wrap(mcp={'idle': '1h'}).call()), host.effects()) == ('possible-repeat', 1)
