@@ -74,7 +74,8 @@ static int check_mode(const char *path, unsigned rule, char *why, size_t why_siz
 static int check_records(const char *directory, char *why, size_t why_size)
 {
 	struct str name, names = STR("counterfoil.db counterfoil.db-wal audit audit-index attach "
-				     "lock owner clock used-hosts gate.log gate.log.1 .gitignore");
+				     "lock owner clock used-hosts gate.log gate.log.1 .gitignore "
+				     "trusted");
 	char path[4096];
 
 	while (str_split(&names, ' ', &name)) {

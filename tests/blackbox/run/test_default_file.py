@@ -83,4 +83,5 @@ def test_profile_does_not_replace_stricter_rules(user: User, case: str) -> None:
         (data / 'attach').write_text(f'{file}\0\0{data}\0')
     before = {'task': ('--task', 'a'), 'enclosing file': ('--config', file, '--', BINARY, 'run')}.get(case, ())
     ran = user.run('run', *before, '--data', data, '--profile', f'gitea={user.api.host}', '--', *command_of(PAYS_TWO))
-    assert (ran.returncode, user.api.runs) == (2, [[]]) and '--config' in ran.stderr
+    assert (ran.returncode, user.api.runs) == (2, [[]])
+    assert ('docs/guide/upgrade.md' if case == 'remembered file' else '--config') in ran.stderr
