@@ -20,8 +20,8 @@ FILE, UNTRUSTED = 'counterfoil.yaml', 'not trusted, because'
 PAYS = ['run', '--', *command_of(PAYS_TWO)]
 BY_INVOICE = {'route': PAY, 'unique': {'by': ['invoice']}}
 PROBED = {'pay': {**BY_INVOICE, 'probe': {'get': '/v1/payments?invoice={invoice}',
-                                         'found': {'status': 200, 'at': '/data/0'},
-                                         'absent': {'status': 200, 'empty': '/data'}}}}
+                                          'found': {'status': 200, 'at': '/data/0'},
+                                          'absent': {'status': 200, 'empty': '/data'}}}}
 COMMANDED = {'pay': {**BY_INVOICE, 'probe': {'command': ['./search']}}}
 SHARED = '${HOME}/records'
 
