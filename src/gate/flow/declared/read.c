@@ -4,6 +4,7 @@
 #include "base/err.h"
 #include "config/hosts.h"
 #include "config/mcp.h"
+#include "core/fingerprint/multipart.h"
 #include "core/text.h"
 #include "core/token.h"
 #include "gate/caller/account.h"
@@ -259,6 +260,23 @@ static int read_lookups(struct request *request, struct declared_write *write)
 	return 0;
 }
 
+/* Why a multipart body has no readable fields; or NULL. */
+static const char *multipart_error(struct request *request, struct str body)
+{
+	struct fingerprint_error error;
+	struct media_type type;
+	struct buf unused;
+	int r;
+
+	if (media_type_read(request_header(request, STR("Content-Type")), "", &type, &error) != 0 ||
+	    media_type_kind(&type) != BODY_MULTIPART)
+		return NULL;
+	buf_init(&unused, request->mem->ceiling);
+	r = multipart_canonical(body, &type, &unused, &error);
+	buf_fini(&unused);
+	return r > 0 ? arena_str(request->mem, str_from(error.detail)).at : NULL;
+}
+
 static enum step refuse_missing(struct request *request, const struct declared_write *write)
 {
 	const char *lead = "This request was not sent, because it has no task. If you cannot add "
@@ -273,8 +291,15 @@ static enum step refuse_missing(struct request *request, const struct declared_w
 	const char *invalid = write->payload.is_unreadable
 				      ? wording_json_error(write->payload.body, request->mem)
 				      : NULL;
+	const char *unparsed =
+		write->payload.is_unreadable ? multipart_error(request, write->payload.body) : NULL;
 
-	if (write->key.missing.len && invalid) {
+	if (write->key.missing.len && unparsed) {
+		lead = "This request was not sent, because its fields cannot be read. Correct the "
+		       "body, and send it again.";
+		detail = unparsed;
+		remedy = NULL;
+	} else if (write->key.missing.len && invalid) {
 		lead = "This request was not sent, because its body is invalid. Correct the JSON, "
 		       "and send it again.";
 		detail = invalid;

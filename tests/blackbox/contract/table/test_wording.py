@@ -7,7 +7,7 @@ from harness.clock import RealClock
 
 from .entrances import ENTRANCES, basic
 from .job import ABSENT, Job
-from .rules import ALWAYS, BY_INVOICE, RENEWED, new_key
+from .rules import ALWAYS, BY_INVOICE, RENEWED, multipart, new_key
 
 OPERATOR = 'For the operator only: '
 INVOICE = {'invoice': {'type': 'string', 'required': True}}
@@ -168,3 +168,15 @@ def test_pending_approval_without_an_id_says_how_long_its_result_is_kept(gateway
     assert 'within' not in job.is_refused('approval-pending').text
     for name, time in ('transfer', 'an hour'), ('newsletter', '3h'):
         job.is_refused('approval-pending', f'within {time} after the write is made', 'a second write', name=name)
+
+
+def test_unreadable_multipart_body_names_its_fault(gateway):
+    if 'mcp' in gateway.features:
+        pytest.skip('a tool call has no multipart body')
+    job = Job(gateway, 'pay', '')
+    parts = {f'line{n}': n for n in range(999)}
+    job.is_sent(**multipart('b', invoice=job.invoice, **parts))
+    refusal = job.is_refused('business-key-missing', 'more than 1000 parts',
+                             **multipart('b', invoice=job.invoice, last=1, **parts))
+    begins(refusal, 'This request was not sent, because its fields cannot be read')
+    assert 'missing or empty' not in refusal.text
