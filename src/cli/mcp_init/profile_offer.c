@@ -218,19 +218,20 @@ static void explain(const struct found_server *server, struct arena *mem)
 {
 	const struct found_offer *offer = &server->offer;
 
-	line_print(stdout, "",
-		   arena_printf(mem,
-				"The %.*s profile recovers lost responses for %s, %s %.*s. Writes "
-				"get %s. %s",
-				STR_ARG(offer->profile.name), server->name.at,
-				host_of(offer).len ? "at" : "but its entry names no",
-				STR_ARG(host_of(offer).len ? host_of(offer) : STR("host")),
-				str_contains(offer->profile.text, STR(" marker: "))
-					? "a hidden marker, by which the gateway finds them"
-					: "an idempotency key",
-				offer->reach == REACH_BY_HOOK
-					? "The server's requests can be intercepted."
-					: "The server is intercepted if it obeys HTTPS_PROXY."));
+	line_print(
+		stdout, "",
+		arena_printf(mem, "The %.*s profile recovers lost responses for %s, %s %.*s. %s %s",
+			     STR_ARG(offer->profile.name), server->name.at,
+			     host_of(offer).len ? "at" : "but its entry names no",
+			     STR_ARG(host_of(offer).len ? host_of(offer) : STR("host")),
+			     profile_resends(&offer->profile)
+				     ? "For the writes that it lists, a repeated call reuses the "
+				       "first one's idempotency key."
+				     : "Writes get a hidden marker, by which the gateway finds "
+				       "them.",
+			     offer->reach == REACH_BY_HOOK
+				     ? "The server's requests can be intercepted."
+				     : "The server is intercepted if it obeys HTTPS_PROXY."));
 	fflush(stdout);
 }
 

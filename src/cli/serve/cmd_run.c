@@ -10,6 +10,7 @@
 #include "cli/serve/run_options.h"
 #include "cli/serve/run_summary.h"
 #include "cli/serve/run_targets.h"
+#include "config/profiles.h"
 #include "config/version.h"
 #include "proxy/process/certificate.h"
 #include "proxy/process/enclosing.h"
@@ -246,6 +247,22 @@ static int pass_file_on(const char *file)
 		       : cannot("prepare the run", errno);
 }
 
+/* Two equal payments may both be wanted, so these profiles cannot tell a retry by its content. */
+static void warn_of_keyed_profiles(const struct command_call *call)
+{
+	const char *value;
+
+	for (size_t at = 0; (value = command_next_value(call, OPTION_PROFILE, &at));) {
+		struct profile profile;
+
+		if (profile_find(str_of(value, strcspn(value, "=")), &profile) &&
+		    profile_resends(&profile))
+			command_message(
+				"%.*s writes need an idempotency key or `unique` to be protected",
+				STR_ARG(profile.name));
+	}
+}
+
 static int prepare_local(struct supervision *run, const struct command_call *call)
 {
 	static char configured[MCP_CONFIG_DATA_SIZE];
@@ -267,6 +284,8 @@ static int prepare_local(struct supervision *run, const struct command_call *cal
 	if (status == EXIT_DONE && file.has_no_rules && call->options[OPTION_PROFILE])
 		command_message(
 			"no file, so a restart, and writes outside the profile, can repeat");
+	if (status == EXIT_DONE)
+		warn_of_keyed_profiles(call);
 	return status == EXIT_DONE ? pass_file_on(run->link.attach.hello.config) : status;
 }
 

@@ -192,16 +192,17 @@ static bool has_profile_by_option(const struct settings_override *given, struct 
 }
 
 /*
- * A request with an idempotency key stays with the action, so two keys remain two writes. The copy
- * stores no key definition: runs that share a file may have different profiles.
+ * gate/http/declared_route.c says which requests get the copy. It stores no key definition: runs
+ * that share a file may have different profiles.
  */
 int profiles_protect_markers(struct settings *settings, const struct settings_override *given)
 {
 	for (size_t i = 0; i < settings->action_count; i++) {
 		struct action *action = &settings->actions[i], *copy;
 
-		if (!action->is_key_optional || action->is_natural || !action->marker.at.len ||
-		    action->downstream_key.omits_marker ||
+		if (!action->is_key_optional || action->is_natural ||
+		    !(action->marker.at.len || action->downstream_key.header.len ||
+		      action->downstream_key.field.len) ||
 		    action->upstream >= settings->upstream_count ||
 		    !has_profile_by_option(given, settings->upstreams[action->upstream].name))
 			continue;

@@ -79,6 +79,8 @@ int64_t plan_next_ms(const struct next_facts *facts, uint32_t random)
 
 	if (facts->now_ms >= rhythm.end_ms)
 		return INT64_MAX;
+	if (facts->now_ms >= settled_ms)
+		settled_ms = next_doubt_counts_ms(facts);
 	next_ms = time_add(facts->now_ms,
 			   backoff_ms(rhythm.every_ms, longest_pause_ms(&rhythm, facts),
 				      facts->operation->tries, random));

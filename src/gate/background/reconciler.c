@@ -617,7 +617,7 @@ static void judge(struct trial *trial)
 	impossible("an inquiry ends one of three ways");
 }
 
-/* Why a probe that began after probe.settle decided nothing; otherwise empty. */
+/* Why a probe that began late enough decided nothing; otherwise empty. */
 static struct str settled_doubt(const struct trial *trial)
 {
 	const struct next_facts facts = facts_of(trial);
@@ -625,7 +625,7 @@ static struct str settled_doubt(const struct trial *trial)
 
 	if (!trial->asked_ms || trial->ask.verdict != INQUIRY_DOUBT || trial->ask.had_no_turn ||
 	    trial->throttled_ms || trial->found.operation.job.accepted_ms ||
-	    trial->asked_ms < next_settled_ms(&facts))
+	    trial->asked_ms < next_doubt_counts_ms(&facts))
 		return STR("");
 	/* A doubt lets such a write be repeated, but the next probe may get through. */
 	if (record_is_in_call(&trial->found.operation) &&

@@ -7,6 +7,8 @@
 
 #include "core/path.h"
 #include "core/text.h"
+#include "core/token.h"
+#include "gate/flow/declared/enclosing_call.h"
 #include "gate/headers.h"
 #include "gate/http/face.h"
 #include "gate/http/pass.h"
@@ -18,11 +20,11 @@
 #include "gate/tunnel.h"
 
 static bool needs_whole_body(const struct policy *policy, struct exchange *exchange);
-static bool wants_body(const struct policy *policy, const struct exchange *exchange,
-		       enum access access);
+static bool wants_body(const struct policy *policy, struct exchange *exchange, enum access access);
 static bool is_too_large(const struct policy *policy, const struct http_request *http);
 static bool is_read(const struct settings *settings, struct exchange *exchange);
-static bool is_protected(const struct policy *policy, const struct exchange *exchange);
+static bool is_protected(const struct policy *policy, struct exchange *exchange);
+static bool is_protected_by_content(const struct policy *policy, struct exchange *exchange);
 static void pass_write(struct worker *worker, struct exchange *exchange,
 		       const struct policy *policy);
 
@@ -39,10 +41,10 @@ void declared_route(struct worker *worker, struct exchange *exchange, const stru
 	else if (access == ACCESS_READ || tunnel_is_requested(&exchange->request) ||
 		 (!action && access == ACCESS_BY_METHOD && is_read(settings, exchange)))
 		pass_begin(worker, exchange, action, access);
+	else if (action && action->without_key && is_protected_by_content(&policy, exchange))
+		http_face_begin(worker, exchange, action->without_key);
 	else if (is_protected(&policy, exchange))
 		http_face_begin(worker, exchange, action);
-	else if (action && action->without_key && !is_too_large(&policy, &exchange->request))
-		http_face_begin(worker, exchange, action->without_key);
 	else if (!holds_exist(settings) || !pass_hold(worker, exchange, &policy, route))
 		pass_write(worker, exchange, &policy);
 }
@@ -80,8 +82,7 @@ static bool is_too_large(const struct policy *policy, const struct http_request 
  * JSON may be a GraphQL query or begin an MCP session. A chunked body is not read for that, because
  * its end may wait for the response.
  */
-static bool wants_body(const struct policy *policy, const struct exchange *exchange,
-		       enum access access)
+static bool wants_body(const struct policy *policy, struct exchange *exchange, enum access access)
 {
 	const struct http_request *http = &exchange->request;
 
@@ -109,7 +110,9 @@ static bool is_read(const struct settings *settings, struct exchange *exchange)
 	       reads_is_graphql_query(settings, exchange);
 }
 
-static bool may_have_key_in_body(const struct policy *policy, const struct exchange *exchange)
+/* A key that is found goes to `out_key`, in the exchange's memory. */
+static bool may_have_key_in_body(const struct policy *policy, struct exchange *exchange,
+				 struct str *out_key)
 {
 	struct payload payload;
 	struct arena mem;
@@ -122,11 +125,13 @@ static bool may_have_key_in_body(const struct policy *policy, const struct excha
 	payload = operations_read(policy->settings, policy->upstream, &exchange->request,
 				  exchange->body_text, &mem);
 	r = payload_field(&payload, policy->action->token_pointer, &mem, &key);
+	if (r == 0 && key.len <= TOKEN_MAX)
+		*out_key = arena_str(&exchange->mem, key);
 	arena_fini(&mem);
 	return r <= 0 || payload.is_unreadable;
 }
 
-static bool is_protected(const struct policy *policy, const struct exchange *exchange)
+static bool is_protected(const struct policy *policy, struct exchange *exchange)
 {
 	const struct http_request *http = &exchange->request;
 	const struct action *action = policy->action;
@@ -140,8 +145,29 @@ static bool is_protected(const struct policy *policy, const struct exchange *exc
 	if (action->is_natural || !action->is_key_optional)
 		return !action->is_natural;
 	if (policy_token_in_body(policy))
-		return may_have_key_in_body(policy, exchange);
+		return may_have_key_in_body(policy, exchange, &(struct str){0});
 	return action->token_header.len && http_request_value(http, action->token_header).len;
+}
+
+/*
+ * Under a profile that an option adds. A marked write needs no idempotency key, and two keys remain
+ * two writes. But a server's own key is new in each tool call, so there it identifies no retry.
+ */
+static bool is_protected_by_content(const struct policy *policy, struct exchange *exchange)
+{
+	const struct interception *interception = interception_of(exchange);
+	struct str key = http_request_value(&exchange->request, policy->downstream_key.header);
+
+	if (is_too_large(policy, &exchange->request))
+		return false;
+	if (policy->action->marker.at.len && !policy->downstream_key.omits_marker)
+		return !is_protected(policy, exchange);
+	if (!interception || !interception->calls)
+		return false;
+	if (policy_token_in_body(policy))
+		(void)may_have_key_in_body(policy, exchange, &key);
+	return enclosing_call_lacks_key(interception->calls, interception->run, exchange->began_us,
+					key);
 }
 
 /* A profile's action without a key is undeclared, but its route has still chosen the upstream. */

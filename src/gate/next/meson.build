@@ -1,1 +1,1 @@
-sources += files('next_action.c', 'replacement.c', 'stored_probe.c')
+sources += files('late_commit.c', 'next_action.c', 'replacement.c', 'stored_probe.c')

@@ -108,7 +108,7 @@ static bool is_sent_after_hold(const struct next_facts *facts)
 	const struct store_operation *write = facts->operation;
 
 	if (write->state == STATE_UNKNOWN && record_is_in_call(write))
-		return facts->policy.action && !write->is_followed && !next_probe_may_decide(facts);
+		return facts->policy.action && !write->is_followed && !next_may_be_decided(facts);
 	return next_hold_end_ms(&facts->policy, write) != 0;
 }
 
@@ -735,15 +735,19 @@ bool next_can_probe(const struct next_facts *facts)
 }
 
 /* An outage leaves no doubt on record, so it counts only once an operator would be notified. */
-bool next_probe_may_decide(const struct next_facts *facts)
+bool next_may_be_decided(const struct next_facts *facts)
 {
 	const struct store_operation *write = facts->operation;
 	int64_t overdue_ms = facts->now_ms - next_settled_ms(facts);
+	const struct next_facts retry = retry_attempt(facts);
 	struct str unused;
 
+	if (next_may_resend(&retry))
+		return true;
 	if (!next_can_probe(facts) || plan_question(&facts->policy, write, &unused))
 		return false;
-	if (overdue_ms >= facts->policy.settings->notify.unknown_after_ms)
+	if (overdue_ms >= facts->policy.settings->notify.unknown_after_ms &&
+	    facts->now_ms >= next_doubt_counts_ms(facts))
 		return false;
 	return !write->probe_doubt.len || will_send(facts) == SEND_PLANNED;
 }

@@ -173,9 +173,9 @@ static inline bool next_is_by_gateway(enum next_step step)
 
 bool next_can_probe(const struct next_facts *facts);
 
-/* May a probe still decide this unknown write? If not, one from a tool call is left to
+/* May a probe or resend still decide this unknown write? If not, one from a tool call is left to
  * its retry. */
-bool next_probe_may_decide(const struct next_facts *facts);
+bool next_may_be_decided(const struct next_facts *facts);
 
 /*
  * Whether a scheduled attempt uses a probe that was added after the write. An edit of the file
@@ -197,6 +197,10 @@ int64_t next_hold_end_ms(const struct policy *policy, const struct store_operati
 
 /* From when an empty search proves the write absent. */
 int64_t next_settled_ms(const struct next_facts *facts);
+
+/* From when an inconclusive probe counts. That lets a tool call repeat its write, so it is later.
+ */
+int64_t next_doubt_counts_ms(const struct next_facts *facts);
 
 /*
  * After a probe has proved it absent, does the rejection of its next attempt fail the write? Not if

@@ -5,6 +5,7 @@ A step has a `url`, and optionally:
   json                    its body
   suffix                  the server adds it to each string of that body
   fresh                   'body', 'key' or 'path': that part is new in each call
+                          so is `{uuid}` in a header or the body; `{name}` in a header is the server's
   client                  'kept' and 'node' keep their connection, 'tunnel' does so through the proxy; or 'curl'
   until                   a file; when it appears, the server gives up on the request
   tries                   how often the server itself sends it
@@ -59,6 +60,9 @@ def send(step):
     if 'suffix' in step:
         value = {name: each + step['suffix'] for name, each in value.items()}
     body = json.dumps(value or {'title': fresh.get('body', 'x' * step.get('size', 1))})
+    body = body.replace('{uuid}', str(uuid.uuid4()))
+    headers = {name: each.replace('{uuid}', str(uuid.uuid4())).replace('{name}', 'shop')
+               for name, each in headers.items()}
     path = parts.path + fresh.get('path', '')
     connection.request(step.get('method', 'POST'), path, None if step.get('method') == 'GET' else body, headers)
     while 'until' in step and not select.select([connection.sock], [], [], 0.01)[0]:

@@ -17,7 +17,6 @@ from .apis.base import Reply, route
 from .apis.github import REPOSITORY, GitHub
 from .apis.resend import Resend
 from .apis.slack import Slack
-from .cases import BUSINESS_KEYS
 from .relay import Relay
 
 WAYS = {
@@ -89,13 +88,13 @@ class Result:
 
 
 class Model:
-    def __init__(self, server, client, account, home, is_bare):
+    def __init__(self, server, client, account, home, way):
         self.server, self.client, self.account, self.api, self.home = server, client, account, account.api, home
         client.request('initialize', protocolVersion='2025-11-25', capabilities={},
                        clientInfo={'name': 'script', 'version': '1'})
         client.send(method='notifications/initialized')
         self.tools = [tool['name'] for tool in client.request('tools/list')['tools']]
-        self.is_bare, self.earlier = is_bare, 0
+        self.way, self.is_bare, self.earlier = way, way == 'bare', 0
 
     def forget(self):
         self.earlier = len(self.api.effects)
@@ -124,8 +123,7 @@ class Model:
 
 def declare(host, server):
     """The options of the command that intercepts the server's requests, and those of any other."""
-    actions = {name: {'unique': {'by': [field]}} for name, field in BUSINESS_KEYS[server.profile].items()}
-    file = host.configure(version=2, upstreams={'default': {'profile': server.profile}}, actions=actions)
+    file = host.configure(version=2, undeclared='record')
     return (*file, '--profile', server.profile), file
 
 
@@ -149,5 +147,5 @@ def connect(server, way, home, configure):
         with open(host.wrapper_log, 'ab') as log:
             host.clients.append(Client([*WAYS[way](options, file), installed('node'), PACKAGES / server.script],
                                        cwd=home, env=variables, stderr=log))
-        yield Model(server, host.clients[0], account, home, way == 'bare')
+        yield Model(server, host.clients[0], account, home, way)
         host.clients[0].shut_down()

@@ -44,8 +44,14 @@ def check_retry(model, fault, is_probed_at_once):
     with model.account.failing(times_out(model) if fault == '504' else fault, is_lasting=True):
         first = model.write(fault)
     assert len(model.effects) == 1 and model.has_succeeded(first) == is_probed_at_once
-    assert model.has_succeeded(model.write(fault))
-    assert len(model.effects) == (2 if model.is_bare else 1)
+    assert is_probed_at_once or model.has_succeeded(model.write(fault))
+    # An enclosing run cannot tell the server's emails from the agent's own, of which two equal ones may be wanted.
+    is_unprotected = model.is_bare or (model.server.profile, model.way) == ('resend', 'run-outside')
+    assert len(model.effects) == (2 if is_unprotected else 1)
+
+
+def test_equal_calls_after_a_result_are_both_made(model):
+    assert all(model.has_succeeded(model.write('twice')) for _ in range(2)) and len(model.effects) == 2
 
 
 def test_retry_after_429_is_sent_again(model):

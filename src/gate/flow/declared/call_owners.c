@@ -83,12 +83,25 @@ static bool is_twin(const struct enclosing_call *a, const struct enclosing_call 
 	return str_equal(buf_str(&a->arguments), buf_str(&b->arguments));
 }
 
-static bool is_candidate(const struct request *request, const struct enclosing_call *call,
-			 struct str run)
+static bool is_candidate(int64_t began_us, const struct enclosing_call *call, struct str run)
 {
-	return str_equal(call->run, run) && call->sent_us <= request->input.began_us &&
+	return str_equal(call->run, run) && call->sent_us <= began_us &&
 	       (call->stage == CALL_AT_SERVER ||
-		(call->stage == CALL_LOST && request->input.began_us < call->ends_us));
+		(call->stage == CALL_LOST && began_us < call->ends_us));
+}
+
+bool enclosing_call_lacks_key(struct list *calls, struct str run, int64_t began_us, struct str key)
+{
+	bool has_call = false;
+
+	list_for_each_entry (struct enclosing_call, call, calls, link) {
+		if (!is_candidate(began_us, call, run))
+			continue;
+		if (has_value(buf_str(&call->arguments), key))
+			return false;
+		has_call = true;
+	}
+	return has_call;
 }
 
 /* Leaves input.calls as it is if no call is left. */
@@ -101,7 +114,7 @@ static int tie(struct request *request, struct list *calls, struct str run,
 	size_t count = 0;
 
 	list_for_each_entry (struct enclosing_call, call, calls, link)
-		count += is_candidate(request, call, run);
+		count += is_candidate(request->input.began_us, call, run);
 	if (!count)
 		return 0;
 	all = arena_zalloc(request->mem, count * sizeof(*all));
@@ -110,7 +123,7 @@ static int tie(struct request *request, struct list *calls, struct str run,
 		return FAIL_MEMORY;
 	count = 0;
 	list_for_each_entry (struct enclosing_call, call, calls, link) {
-		if (!is_candidate(request, call, run))
+		if (!is_candidate(request->input.began_us, call, run))
 			continue;
 		for (size_t i = 0; values && i < VALUES_MAX; i++)
 			all[count].values |=

@@ -87,6 +87,9 @@ struct call_owners {
 
 void enclosing_call_open(struct list *calls, struct enclosing_call *call);
 
+/* Did a request begin during a call, and without an idempotency key from any call's arguments? */
+bool enclosing_call_lacks_key(struct list *calls, struct str run, int64_t began_us, struct str key);
+
 /* Sets input.calls if `calls` has one of the run, and then fits the request's wait to it.
  * 0, FAIL_MEMORY. */
 int enclosing_call_find(struct request *request, struct list *calls, struct str run);

@@ -46,7 +46,7 @@ bool promise_hold_lasts(const struct request *request, const struct store_operat
 {
 	const struct next_facts facts = facts_of(request, write);
 
-	return next_probe_may_decide(&facts) ||
+	return next_may_be_decided(&facts) ||
 	       (next_can_probe(&facts) && !request_has_reconciled(request));
 }
 
