@@ -54,7 +54,8 @@ void run_hand_over(struct client *client, const char *host, struct socket *socke
 
 	snprintf(handover.target.host.name, sizeof(handover.target.host.name), "%s", host);
 	if (script_is_server(world.script))
-		snprintf(handover.target.profile, sizeof(handover.target.profile), "gitea");
+		snprintf(handover.target.profile, sizeof(handover.target.profile), "%s",
+			 server_profile());
 	run_attach(client);
 	socket_take(client->control, SIZE_MAX); /* the replies to earlier handovers */
 	require(attach_message_send(client->control->fd, &handover, sizeof(handover), &fd, 1));

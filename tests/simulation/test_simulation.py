@@ -91,7 +91,7 @@ class Simulation(unittest.TestCase):
     def test_servers_writes_follow_the_rule_of_their_call(self):
         summary = self.assert_passes('--server', '--count', 100)
         for part in ('possible-repeat', 'outcome-unknown', 'An equal item', 'was not sent', 'is repeated', 'crash',
-                     'stops a call'):
+                     'stops a call', 'resent with its key'):
             self.assertIn(part, summary)
 
     def test_seed_prints_the_same_history_twice(self):

@@ -1,4 +1,4 @@
-/* What the histories under Gitea's profile share. */
+/* What the histories under a profile share. */
 #ifndef SIMULATION_FORGE_H
 #define SIMULATION_FORGE_H
 
@@ -14,12 +14,15 @@ extern struct forge {
 	/* Checks a write as it arrives, and returns the options of its attempt. */
 	const int *(*on_write)(struct str request);
 	struct str comments;
-	int count;  /* of those, and so the latest ID */
-	int writes; /* that it has made or will make */
+	int count;	/* of those, and so the latest ID */
+	int writes;	/* that it has made or will make */
+	struct str key; /* the idempotency key of the latest of those; or empty */
+	int64_t first_write_us;
 	bool was_forbidden;
 } forge;
 
 bool forge_accept(struct socket *socket);
+bool forge_proves_absence(void);
 /* Sends the client's comment through its run, with its index as X-Request-Id. */
 struct socket *forge_post(struct client *client, event_fn *on_response);
 

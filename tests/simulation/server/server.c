@@ -3,17 +3,21 @@
 #include "forge.h"
 
 #include "attach/control.h"
+#include "base/env.h"
 
 #include <stdio.h>
 
-enum { SERVER_CRASHES = 2 };
+enum { SERVER_CRASHES = 2, LATE_COMMIT_S = 60 };
 
 static const char repeated[] = "53. A server's write is repeated only after its model was told";
 static const char undecided[] = "54. A write that a probe can decide is never left to the model";
 static const char stuck[] = "55. A repeated call finishes, and is never sent to an operator";
 
 static const struct endpoint routes[] = {{"comment", "POST", .has_marker = true},
-					 {"command", "POST"}};
+					 {"review", "POST", .has_marker = true},
+					 {"command", "POST"},
+					 {"email", "POST", .deduplicates = true},
+					 {"keyed_email", "POST", .deduplicates = true}};
 
 static struct {
 	struct client *host;
@@ -41,7 +45,14 @@ const struct endpoint *server_route_named(struct str name)
 
 bool script_is_server(const struct script *script)
 {
-	return script->lines[1].route == &routes[0] || script->lines[1].route == &routes[1];
+	const struct endpoint *route = script->lines[1].route;
+
+	return route && route == server_route_named(str_from(route->name));
+}
+
+const char *server_profile(void)
+{
+	return world.script->lines[1].route->deduplicates ? "resend" : "gitea";
 }
 
 static void generate_runs(uint64_t seed, struct script *out)
@@ -59,7 +70,8 @@ static void generate_runs(uint64_t seed, struct script *out)
 
 void server_generate(uint64_t seed, struct script *out)
 {
-	struct str outline = STR("client mcp tools=0|1; step comment|command");
+	struct str outline =
+		STR("client mcp tools=0|1; step comment|review|command|email|keyed_email");
 
 	if (seed % 4 == 0) {
 		generate_runs(seed, out);
@@ -119,8 +131,18 @@ static void reply_with_status(void *unused)
 {
 	state.has_replied = true;
 	reply(text_of("{\"isError\":%s,\"content\":[{\"type\":\"text\",\"text\":\"%d\"}]}",
-		      state.status == 201 ? "false" : "true", state.status)
+		      state.status / 100 == 2 ? "false" : "true", state.status)
 		      .at);
+}
+
+static void check_refusal(const struct endpoint *route)
+{
+	int64_t age_us = env_monotonic_us(&env_machine) - forge.first_write_us;
+
+	if (route->deduplicates || forge_proves_absence())
+		violate(undecided, STR("a recoverable write is refused as a possible repeat"));
+	if (route->has_marker && age_us < (int64_t)LATE_COMMIT_S * 1000000)
+		violate(undecided, STR("a marked write is left to the model within a minute"));
 }
 
 /* It reports only the status, and so leaves the rest to the gateway. */
@@ -135,14 +157,13 @@ static void on_response(void *argument)
 	trace("server", "gets %d", status);
 	socket_close(socket);
 	state.request = NULL;
-	state.has_success |= status == 201;
-	if (str_contains(response, STR("possible-repeat")) && state.host->step->route->has_marker &&
-	    !forge.was_forbidden)
-		violate(undecided, STR("a marked write is refused as a possible repeat"));
+	state.has_success |= status / 100 == 2;
+	if (str_contains(response, STR("possible-repeat")))
+		check_refusal(state.host->step->route);
 	if (state.pipe->has_eof || !state.call_id.len)
 		return;
 	state.status = status;
-	if (status != 201 && gateway_is_ready() && state.server_tries++ < option(RESENDS))
+	if (status / 100 != 2 && gateway_is_ready() && state.server_tries++ < option(RESENDS))
 		post();
 	else
 		event_after((int64_t)option(HESITATE) * MS, reply_with_status, NULL);
@@ -323,11 +344,13 @@ static void call(void *unused)
 void server_start(void)
 {
 	const struct line *lines = world.script->lines;
-	const struct gateway_setup setup = {lines->option[TOOLS] ? FILE_TEXT
-						    "actions: {comment: {tool: git/comment, "
-						    "unique: {per: content, hold: 0s}}}\n"
-								 : FILE_TEXT,
-					    forge_accept};
+	const char *tool =
+		"actions: {comment: {tool: git/comment, unique: {per: content, hold: 0s}}}\n";
+	/* The machine caches settings by their file, so that names the profile too. */
+	const struct gateway_setup setup = {
+		text_of(FILE_TEXT "%s# %s\n", lines->option[TOOLS] ? tool : "", server_profile())
+			.at,
+		forge_accept};
 
 	if (lines->kind == &run_client) {
 		runs_start();
