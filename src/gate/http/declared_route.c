@@ -135,8 +135,10 @@ static bool is_protected(const struct policy *policy, struct exchange *exchange)
 {
 	const struct http_request *http = &exchange->request;
 	const struct action *action = policy->action;
-	bool has_key =
-		http_field_find(http->fields, http->field_count, policy->settings->tokens.header);
+	struct str header = policy_token_in_body(policy)
+				    ? policy->settings->tokens.header
+				    : policy_key_header(policy, http->fields, http->field_count);
+	bool has_key = http_field_find(http->fields, http->field_count, header);
 
 	if (!action)
 		return has_key && settings_protects_keyed(policy->settings, exchange->adoption);
@@ -144,9 +146,8 @@ static bool is_protected(const struct policy *policy, struct exchange *exchange)
 		return true;
 	if (action->is_natural || !action->is_key_optional)
 		return !action->is_natural;
-	if (policy_token_in_body(policy))
-		return may_have_key_in_body(policy, exchange, &(struct str){0});
-	return action->token_header.len && http_request_value(http, action->token_header).len;
+	return policy_token_in_body(policy) &&
+	       may_have_key_in_body(policy, exchange, &(struct str){0});
 }
 
 /*
