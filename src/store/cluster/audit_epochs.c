@@ -148,10 +148,11 @@ static int load_epoch(struct shared_audit *audit, int row, struct audit_epoch *e
 	int r;
 
 	epoch->number = (uint32_t)row;
-	pg_read(audit->db.rows, row, NULL,
-		PG_VALUES(PG(epoch->first), PG(epoch->begun_ms), PG(epoch->erased),
-			  PG(epoch->prunes), PG(epoch->pruned_to), PG(verifier), PG(seed),
-			  PG(data_key)));
+	if (pg_read(audit->db.rows, row, NULL,
+		    PG_VALUES(PG(epoch->first), PG(epoch->begun_ms), PG(epoch->erased),
+			      PG(epoch->prunes), PG(epoch->pruned_to), PG(verifier), PG(seed),
+			      PG(data_key))) != 0)
+		return FAIL_STORE;
 	r = unseal(audit, verifier_place(epoch, name), verifier, key, NOTE_KEY_MAX);
 	if (r == 0 && !note_verifier_read(str_from(key), &epoch->verifier))
 		r = audit_refuse(audit, "audit epoch %d has an invalid verifier key", row);

@@ -107,7 +107,8 @@ static uint64_t add_chunk(struct sealer_slice *slice, const PGresult *rows, int 
 	struct entry entry;
 	const char *why;
 
-	pg_read(rows, row, NULL, PG_VALUES(PG(first), PG(entries), PG(leaves)));
+	if (pg_read(rows, row, NULL, PG_VALUES(PG(first), PG(entries), PG(leaves))) != 0)
+		return next;
 	end = first + leaves.len / HASH_SIZE < to ? first + leaves.len / HASH_SIZE : to;
 	if (first > next || end <= next)
 		return next;

@@ -264,9 +264,10 @@ static int draft_pending(struct shared_audit *audit, struct consumed *consumed)
 		bool is_next = false;
 		int added;
 
-		pg_read(audit->db.rows, i, NULL,
-			PG_VALUES(PG(id), PG(at_ms), PG(row.stream), PG(row.epoch), PG(row.number),
-				  PG(row.body), PG(is_next)));
+		if (pg_read(audit->db.rows, i, NULL,
+			    PG_VALUES(PG(id), PG(at_ms), PG(row.stream), PG(row.epoch),
+				      PG(row.number), PG(row.body), PG(is_next))) != 0)
+			return FAIL_STORE;
 		if (!is_next)
 			add_gap(audit, STR("pending entries were deleted or repeated"));
 		added = add_row(audit, &row, at_ms);

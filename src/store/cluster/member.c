@@ -82,7 +82,8 @@ int member_find_moved(struct pg_connection *db, const struct pg_array *keys,
 	for (int i = 0; i < count; i++) {
 		struct operation_id id = {0};
 
-		pg_read(db->rows, i, NULL, PG_VALUES(PG_ID(id)));
+		if (pg_read(db->rows, i, NULL, PG_VALUES(PG_ID(id))) != 0)
+			return FAIL_STORE;
 		visit(context, &id);
 	}
 	return count < 0 ? count : 0;
@@ -118,7 +119,8 @@ int member_merge_uses(struct pg_connection *db, const struct pg_array *ids,
 		struct str id = {0};
 		int64_t used_ms = 0;
 
-		pg_read(db->rows, i, NULL, PG_VALUES(PG(id), PG(used_ms)));
+		if (pg_read(db->rows, i, NULL, PG_VALUES(PG(id), PG(used_ms))) != 0)
+			return FAIL_STORE;
 		visit(context, id, used_ms);
 	}
 	return count < 0 ? count : 0;

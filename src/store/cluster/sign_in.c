@@ -31,9 +31,10 @@ static bool read_row(const struct sign_in_table *table, int index, struct sign_i
 	struct arena mem;
 	int r;
 
-	pg_read(table->db->rows, index, NULL,
-		PG_VALUES(PG(row->digest), PG(credential), PG(sealed), PG(row->expires_ms),
-			  PG(row->used_ms)));
+	if (pg_read(table->db->rows, index, NULL,
+		    PG_VALUES(PG(row->digest), PG(credential), PG(sealed), PG(row->expires_ms),
+			      PG(row->used_ms))) != 0)
+		return false;
 	snprintf(row->credential, sizeof(row->credential), "%.*s", STR_ARG(credential));
 	arena_init(&mem, SEALED_MAX);
 	r = vault_unseal(table->vault, place_of(row, &name), sealed, &mem, &csrf);

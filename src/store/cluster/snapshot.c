@@ -45,12 +45,14 @@ int cluster_visit_operations(const char *url, uint64_t entries,
 		for (int i = 0; r == 0 && i < count; i++) {
 			struct store_operation row = {0};
 
-			pg_read(db.rows, i, NULL,
-				PG_VALUES(PG(after), PG_ID(row.id), PG(row.account), PG(row.token),
-					  PG(row.fingerprint), PG(row.state), PG(row.epoch),
-					  PG(row.answer.status), PG(row.answer.digest),
-					  PG(row.reference), PG(row.resource)));
-			r = visit(state, &row);
+			r = pg_read(db.rows, i, NULL,
+				    PG_VALUES(PG(after), PG_ID(row.id), PG(row.account),
+					      PG(row.token), PG(row.fingerprint), PG(row.state),
+					      PG(row.epoch), PG(row.answer.status),
+					      PG(row.answer.digest), PG(row.reference),
+					      PG(row.resource)));
+			if (r == 0)
+				r = visit(state, &row);
 		}
 	}
 	snprintf(why, why_size, "%s", db.why);

@@ -368,9 +368,10 @@ static int list_documents(struct pg_ledger *pg, struct store_command *command)
 		struct store_document *out = &command->kept.documents[i];
 		struct stored_text value = {0};
 
-		pg_read(db->rows, i, NULL,
-			PG_VALUES(PG(value.bytes), PG(value.is_sealed), PG(out->kind),
-				  PG(out->updated_ms), PG(out->name)));
+		if (pg_read(db->rows, i, NULL,
+			    PG_VALUES(PG(value.bytes), PG(value.is_sealed), PG(out->kind),
+				      PG(out->updated_ms), PG(out->name))) != 0)
+			return FAIL_STORE;
 		out->name = arena_str(command->mem, out->name);
 		if (!out->name.at)
 			return FAIL_MEMORY;

@@ -89,8 +89,10 @@ static int read_ids(const struct pg_connection *db, int count, struct arena *mem
 	*out_ids = arena_zalloc(mem, STORE_WAITERS_LISTED * sizeof(**out_ids));
 	if (count < 0 || !*out_ids)
 		return count < 0 ? count : FAIL_MEMORY;
-	for (int i = 0; i < count; i++)
-		pg_read(db->rows, i, NULL, PG_VALUES(PG_ID((*out_ids)[i])));
+	for (int i = 0; i < count; i++) {
+		if (pg_read(db->rows, i, NULL, PG_VALUES(PG_ID((*out_ids)[i]))) != 0)
+			return FAIL_STORE;
+	}
 	*out_count = (size_t)count;
 	return 0;
 }

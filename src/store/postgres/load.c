@@ -82,7 +82,8 @@ static int read_locks(void *context, const PGresult *rows)
 		bool is_granted = false;
 		struct pg_row *lock;
 
-		pg_read(rows, i, NULL, PG_VALUES(PG(number), PG(is_granted)));
+		if (pg_read(rows, i, NULL, PG_VALUES(PG(number), PG(is_granted))) != 0)
+			return FAIL_STORE;
 		lock = pg_entry(context, TABLE_ADVISORY, pg_number(number));
 		if (!lock)
 			return FAIL_STORE;
@@ -114,7 +115,8 @@ static int read_row(const struct pg_cached_table *table, const PGresult *rows, i
 	union pg_key key = {0};
 	struct pg_row *row;
 
-	pg_decode(rows, index, 0, NULL, (struct pg_value){columns->type, &key});
+	if (pg_decode(rows, index, 0, NULL, (struct pg_value){columns->type, &key}) != 0)
+		return FAIL_STORE;
 	row = pg_entry(table->pg, table->table, key);
 	if (!row || row->is_locked) /* the cached version may be newer */
 		return row ? 0 : FAIL_STORE;
@@ -147,7 +149,8 @@ static int read_repeats(void *context, const PGresult *rows)
 		struct hash origin;
 		struct pg_name *name;
 
-		pg_read(rows, i, NULL, PG_VALUES(PG(origin)));
+		if (pg_read(rows, i, NULL, PG_VALUES(PG(origin))) != 0)
+			return FAIL_STORE;
 		name = pg_cached(context, TABLE_NAME, pg_hash_name(context, KIND_ORIGIN, &origin));
 		name->has_no_repeats = false;
 	}
@@ -176,7 +179,8 @@ static int read_runs(void *context, const PGresult *rows)
 	for (int i = 0; i < PQntuples(rows); i++) {
 		struct str name;
 
-		pg_read(rows, i, NULL, PG_VALUES(PG(name)));
+		if (pg_read(rows, i, NULL, PG_VALUES(PG(name))) != 0)
+			return FAIL_STORE;
 		mark_loaded(pg, pg_cached(pg, TABLE_RUN, run_key(pg, name)), true);
 	}
 	return 0;
@@ -208,7 +212,8 @@ static int read_last_key(void *context, const PGresult *rows)
 	struct pg_ledger *pg = context;
 	int64_t last_op = 0;
 
-	pg_read(rows, 0, NULL, PG_VALUES(PG(last_op)));
+	if (pg_read(rows, 0, NULL, PG_VALUES(PG(last_op))) != 0)
+		return FAIL_STORE;
 	if (last_op > pg->last_op)
 		pg->last_op = last_op;
 	return 0;
@@ -232,8 +237,9 @@ static int read_definitions(void *context, const PGresult *rows)
 {
 	struct stored_text stored = {0};
 
-	if (PQntuples(rows))
-		pg_read(rows, 0, NULL, PG_VALUES(PG(stored.bytes), PG(stored.is_sealed)));
+	if (PQntuples(rows) &&
+	    pg_read(rows, 0, NULL, PG_VALUES(PG(stored.bytes), PG(stored.is_sealed))) != 0)
+		return FAIL_STORE;
 	return definitions_cache(context, stored) == 0 ? 0 : FAIL_STORE;
 }
 

@@ -79,9 +79,10 @@ int pg_query_hits(struct pg_ledger *pg, const char *sql, const struct pg_value *
 		struct row_hit *hit = &out_hits[i];
 
 		*hit = (struct row_hit){0};
-		pg_read(db->rows, i, NULL,
-			PG_VALUES(PG(hit->key),
-				  {PQnfields(db->rows) > 1 ? PG_INT64 : PG_END, &hit->value}));
+		if (pg_read(db->rows, i, NULL,
+			    PG_VALUES(PG(hit->key), {PQnfields(db->rows) > 1 ? PG_INT64 : PG_END,
+						     &hit->value})) != 0)
+			return FAIL_STORE;
 	}
 	return count;
 }
@@ -174,8 +175,8 @@ static int scan_rows(struct ledger *ledger, const struct row_scan *scan, struct 
 
 	if (scan->kind == SCAN_KEY_TERM || scan->kind == SCAN_VERSION_1)
 		want_key_holders(pg, out_hits, count);
-	if (count > 0 && scan->kind == SCAN_REPEATS)
-		pg_load_hits(pg, out_hits, count);
+	if (count > 0 && scan->kind == SCAN_REPEATS && pg_load_hits(pg, out_hits, count) < 0)
+		return FAIL_STORE;
 	if (count <= 0 || !pg->is_writing || is_unbounded || scans[scan->kind].work == NOT_WORK)
 		return count;
 	return lock_hits(pg, scan, out_hits, count);

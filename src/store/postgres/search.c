@@ -121,8 +121,8 @@ static int hash_business_key(struct pg_connection *db, const struct business_key
 		struct hash hashes[2];
 		int r;
 
-		if (!account.len)
-			pg_read(db->rows, i, NULL, PG_VALUES(PG(account)));
+		if (!account.len && pg_read(db->rows, i, NULL, PG_VALUES(PG(account))) != 0)
+			return FAIL_STORE;
 		r = business_key_hashes(key, account, hashes);
 		if (r != 0)
 			return r;
