@@ -49,7 +49,6 @@ struct source {
 	const struct settings_override *overrides;
 	bool may_look;
 	bool only_checks_trust;
-	bool may_read_profiles; /* even without may_look */
 };
 
 static int load_tree(const struct source *source, struct arena *tree,
@@ -113,26 +112,6 @@ int settings_parse(struct str text, const char *name, const struct settings_over
 	require(name);
 	arena_init(&tree, TREE_MEMORY_MAX);
 	r = load_tree(&source, &tree, report, out_settings);
-	arena_fini(&tree);
-	return r;
-}
-
-int settings_parse_offline(struct str text, const char *name, bool may_read_profiles,
-			   struct settings **out_settings, struct settings_report *report)
-{
-	static const struct settings_override as_run = {.is_background = true};
-	struct source source = {.text = text, .name = name, .may_read_profiles = may_read_profiles};
-	struct settings_report ignored;
-	struct arena tree;
-	int r;
-
-	arena_init(&tree, TREE_MEMORY_MAX);
-	settings_report_init(&ignored);
-	r = load_tree(&source, &tree, &ignored, out_settings);
-	source.overrides = &as_run;
-	if (r == SETTINGS_WRONG)
-		r = load_tree(&source, &tree, report, out_settings);
-	settings_report_fini(&ignored);
 	arena_fini(&tree);
 	return r;
 }
@@ -286,9 +265,7 @@ static int make_tree(const struct source *source, struct surroundings *surroundi
 	*out_content = (uint64_t)hasher_end_number(&hasher);
 	r = put_options(tree, root, source->overrides);
 	*out_root = root;
-	return r == 0 ? profiles_apply(root, source->may_look || source->may_read_profiles,
-				       surroundings, tree, report)
-		      : r;
+	return r == 0 ? profiles_apply(root, source->may_look, surroundings, tree, report) : r;
 }
 
 /* Intercepted traffic has its idempotency key for the API, so `keyed` is not its default. */

@@ -309,13 +309,6 @@ struct reading {
  */
 int file_read(const char *file, struct buf *text, struct settings_report *report);
 
-/*
- * Like settings_parse(), for a file that may be for `serve` or only for runs. It may read profiles,
- * but looks at no certificate or secret.
- */
-int settings_parse_offline(struct str text, const char *name, bool may_read_profiles,
-			   struct settings **out_settings, struct settings_report *report);
-
 /* How many errors have been found. */
 size_t reading_errors(const struct reading *reading);
 

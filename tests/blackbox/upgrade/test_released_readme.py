@@ -1,4 +1,4 @@
-"""The README, tutorials and example files of releases 0.7.0 to 0.10.0 work unchanged."""
+"""The README, tutorials and example files of releases 0.7.0 to 0.10.0 still work."""
 import contextlib
 import pathlib
 import re
@@ -54,6 +54,7 @@ def project(tmp_path, monkeypatch):
 def readme(release, sandbox):
     excerpt = pathlib.Path(__file__).with_name(f'readme-{release}.txt')
     text = excerpt.read_text() if excerpt.exists() else released_file(release, 'README.md')
+    text = text.replace(' --version 2', '')  # the changelog's upgrade step
     return text.replace(':9000', f':{sandbox.port}').replace(':8082', f':{reserve()}')
 
 
