@@ -125,7 +125,7 @@ static int make_parts(struct admin *admin)
 	admin->indexer = indexer_new(admin->gate);
 	if (!admin->indexer || !admin->listeners || !admin->outcomes)
 		return fail(FAIL_MEMORY);
-	admin->disk = disk_survey_new();
+	admin->disk = disk_scan_new();
 	return admin_verification_new(admin);
 }
 
@@ -138,7 +138,7 @@ static void free_parts(struct admin *admin)
 	outcomes_free(admin->outcomes);
 	indexer_free(admin->indexer);
 	admin->indexer = NULL;
-	disk_survey_free(admin->disk);
+	disk_scan_free(admin->disk);
 	admin->disk = NULL;
 	admin_verification_free(admin);
 	admin->sessions = NULL;

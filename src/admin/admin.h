@@ -43,7 +43,7 @@ struct admin {
 	struct outcomes *outcomes;   /* for /api/outcomes */
 	struct indexer *indexer;
 	struct verification *verification; /* of the audit log */
-	struct disk_survey *disk;	   /* for the metrics; or NULL */
+	struct disk_scan *disk;		   /* for the metrics; or NULL */
 	struct loop_timer verify_timer;	   /* where it is verified by itself */
 };
 

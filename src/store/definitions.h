@@ -20,7 +20,7 @@ enum {
 /* The numbers are stored. */
 enum definition_flag { DEFINITION_SERVED = 1, DEFINITION_VERSION_1 = 2 };
 
-/* One project's use of one definition. With `id` 0, its survey of version 1's writes. */
+/* One project's use of one definition. With `id` 0, its scan of version 1's writes. */
 struct definition_entry {
 	int64_t id;
 	int64_t project; /* a digest of the file's path */
@@ -33,7 +33,7 @@ struct definition_entry {
 			int64_t ends_ms;  /* from then on it takes none; 0: it is in use */
 		};
 		struct {
-			int64_t surveyed_ms;	     /* older writes have been read */
+			int64_t scanned_ms;	     /* older writes have been read */
 			int64_t accepted_ms;	     /* older writes may run again */
 			int64_t credential_until_ms; /* see store_live_keys */
 		};

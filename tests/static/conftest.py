@@ -21,7 +21,7 @@ def start_gate(tmp_path):
     gateways = []
 
     def start(config, **options):
-        gateways.append(Gate(tmp_path / 'gateway', config=config, version=Version.TWO_BY_IDEMPOTENCY_KEY, **options))
+        gateways.append(Gate(tmp_path / 'gateway', config=config, version=Version.BY_IDEMPOTENCY_KEY, **options))
         return gateways[-1].start()
 
     yield start

@@ -15,22 +15,22 @@
 
 enum { FILES_PER_READING = 8192, BLOCK_BYTES = 512, DEPTH_MAX = 8 };
 
-struct disk_survey {
+struct disk_scan {
 	DIR *open[DEPTH_MAX]; /* from the root to the directory being read */
 	size_t depth;	      /* 0 between two walks */
 	uint64_t running, complete;
 };
 
-struct disk_survey *disk_survey_new(void)
+struct disk_scan *disk_scan_new(void)
 {
-	return calloc(1, sizeof(struct disk_survey));
+	return calloc(1, sizeof(struct disk_scan));
 }
 
-void disk_survey_free(struct disk_survey *survey)
+void disk_scan_free(struct disk_scan *scan)
 {
-	while (survey && survey->depth)
-		closedir(survey->open[--survey->depth]);
-	free(survey);
+	while (scan && scan->depth)
+		closedir(scan->open[--scan->depth]);
+	free(scan);
 }
 
 static uint64_t file_bytes(const char *directory, const char *name)
@@ -45,7 +45,7 @@ static uint64_t file_bytes(const char *directory, const char *name)
 }
 
 /* Counts a file, or counts and enters a directory. */
-static void visit(struct disk_survey *survey, int parent, const char *name, int flags)
+static void visit(struct disk_scan *scan, int parent, const char *name, int flags)
 {
 	struct stat facts;
 	DIR *listing;
@@ -54,44 +54,43 @@ static void visit(struct disk_survey *survey, int parent, const char *name, int 
 	if (fstatat(parent, name, &facts, flags) != 0)
 		return;
 	if (S_ISREG(facts.st_mode) || S_ISDIR(facts.st_mode))
-		survey->running += (uint64_t)facts.st_blocks * BLOCK_BYTES;
-	if (!S_ISDIR(facts.st_mode) || survey->depth == DEPTH_MAX)
+		scan->running += (uint64_t)facts.st_blocks * BLOCK_BYTES;
+	if (!S_ISDIR(facts.st_mode) || scan->depth == DEPTH_MAX)
 		return;
 	fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	listing = fd >= 0 ? fdopendir(fd) : NULL;
 	if (listing)
-		survey->open[survey->depth++] = listing;
+		scan->open[scan->depth++] = listing;
 	else if (fd >= 0)
 		close(fd);
 }
 
-static uint64_t audit_bytes(struct disk_survey *survey, const char *directory)
+static uint64_t audit_bytes(struct disk_scan *scan, const char *directory)
 {
 	char path[FILENAME_MAX];
 
-	if (!survey->depth &&
-	    snprintf(path, sizeof(path), "%s/audit", directory) < (int)sizeof(path))
-		visit(survey, AT_FDCWD, path, 0);
-	for (int i = 0; survey->depth && i < FILES_PER_READING; i++) {
-		DIR *listing = survey->open[survey->depth - 1];
+	if (!scan->depth && snprintf(path, sizeof(path), "%s/audit", directory) < (int)sizeof(path))
+		visit(scan, AT_FDCWD, path, 0);
+	for (int i = 0; scan->depth && i < FILES_PER_READING; i++) {
+		DIR *listing = scan->open[scan->depth - 1];
 		const struct dirent *entry = readdir(listing);
 
 		if (!entry)
-			closedir(survey->open[--survey->depth]);
+			closedir(scan->open[--scan->depth]);
 		else if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
-			visit(survey, dirfd(listing), entry->d_name, AT_SYMLINK_NOFOLLOW);
+			visit(scan, dirfd(listing), entry->d_name, AT_SYMLINK_NOFOLLOW);
 	}
-	if (!survey->depth)
-		*survey = (struct disk_survey){.complete = survey->running};
-	return survey->running > survey->complete ? survey->running : survey->complete;
+	if (!scan->depth)
+		*scan = (struct disk_scan){.complete = scan->running};
+	return scan->running > scan->complete ? scan->running : scan->complete;
 }
 
-struct disk_usage disk_survey_read(struct disk_survey *survey, const char *directory)
+struct disk_usage disk_scan_read(struct disk_scan *scan, const char *directory)
 {
 	struct disk_usage usage = {
 		.store_bytes = file_bytes(directory, "counterfoil.db") +
 			       file_bytes(directory, "counterfoil.db-wal"),
-		.audit_bytes = survey ? audit_bytes(survey, directory) : 0,
+		.audit_bytes = scan ? audit_bytes(scan, directory) : 0,
 	};
 	struct statvfs volume;
 

@@ -9,13 +9,13 @@ struct disk_usage {
 	uint64_t free_bytes, size_bytes, free_inodes; /* of the file system */
 };
 
-struct disk_survey;
+struct disk_scan;
 
 /* NULL without memory. */
-struct disk_survey *disk_survey_new(void);
-void disk_survey_free(struct disk_survey *survey);
+struct disk_scan *disk_scan_new(void);
+void disk_scan_free(struct disk_scan *scan);
 
 /* Does a bounded amount of work. What cannot be measured is 0. */
-struct disk_usage disk_survey_read(struct disk_survey *survey, const char *directory);
+struct disk_usage disk_scan_read(struct disk_scan *scan, const char *directory);
 
 #endif

@@ -413,7 +413,7 @@ static void write_capacity(const struct admin *admin, struct buf *out)
 {
 	const struct memory_stats memory = memory_read(&admin->gate->memory);
 	const struct disk_usage disk =
-		disk_survey_read(admin->disk, gate_settings(admin->gate)->data.at);
+		disk_scan_read(admin->disk, gate_settings(admin->gate)->data.at);
 
 	write_number(out, "memory_used_bytes", "gauge", "Memory charged to requests.", memory.used);
 	write_number(out, "memory_limit_bytes", "gauge", "The memory budget in effect.",

@@ -14,8 +14,8 @@
 #include "gate/caller/access.h"
 #include "gate/caller/caller.h"
 #include "gate/caller/header_check.h"
-#include "gate/flow/concealment.h"
 #include "gate/flow/declared/status.h"
+#include "gate/flow/withholding.h"
 #include "gate/next/next_action.h"
 #include "gate/restore_hold.h"
 #include "store/logic/rules.h"
@@ -82,28 +82,28 @@ static void refuse_other_headers(struct status_query *query)
 				     query->mem));
 }
 
-static bool is_concealed(const struct status_query *query, const struct store_operation *write)
+static bool is_withheld(const struct status_query *query, const struct store_operation *write)
 {
 	const struct settings *settings = query->generation->settings;
 
-	return concealment_needs_request(settings, write) ||
-	       concealment_is_due(settings, query->worker->gate->vault, write, &query->headers,
-				  query->mem);
+	return withholding_needs_request(settings, write) ||
+	       withholding_applies(settings, query->worker->gate->vault, write, &query->headers,
+				   query->mem);
 }
 
 /* A client that is told to repeat its request must not make a second write with that. */
-static void conceal_found(struct status_query *query)
+static void withhold_found(struct status_query *query)
 {
 	struct store_operation *write = &query->command.operation;
 
-	query->is_response_withheld = is_concealed(query, write);
+	query->is_response_withheld = is_withheld(query, write);
 	if (!query->is_response_withheld)
 		return;
-	write->answer.is_kept &= concealment_is_replayable(query->generation->settings, write,
+	write->answer.is_kept &= withholding_is_replayable(query->generation->settings, write,
 							   &query->command.view, now_ms(query));
 	if (header_digests_flags(write->header_digests) & HEADERS_RANDOM_KEY)
 		write->token = STR(""); /* it would stand in for a missing header */
-	concealment_apply(write);
+	withhold_response(write);
 }
 
 static void answer(struct status_query *query)
@@ -112,11 +112,11 @@ static void answer(struct status_query *query)
 
 	if (command->kind == STORE_LIST) {
 		for (size_t i = 0; i < command->list.found_count; i++) {
-			if (is_concealed(query, &command->list.found[i]))
-				concealment_apply(&command->list.found[i]);
+			if (is_withheld(query, &command->list.found[i]))
+				withhold_response(&command->list.found[i]);
 		}
 	} else {
-		conceal_found(query);
+		withhold_found(query);
 	}
 	query->answer(query);
 }
@@ -460,7 +460,7 @@ static bool report_result(struct status_query *query)
 	if (query->is_gone ||
 	    !(record_has_unreported_failure(write) || gives_success(query, write) ||
 	      (record_awaits_report(write) && operation_is_terminal(write->state))) ||
-	    (write->answer.status && is_concealed(query, write)))
+	    (write->answer.status && is_withheld(query, write)))
 		return false;
 	note = arena_alloc(query->mem, sizeof(*note));
 	if (!note)

@@ -7,7 +7,7 @@
  * what it then finds is its answer. Where that is found by the look before it sits down, it
  * is still in the room while it is answered, and leaves in step_90_finish.
  */
-#include "gate/flow/declared/promise.h"
+#include "gate/flow/declared/planned_send.h"
 #include "gate/flow/request.h"
 
 #include <sys/param.h>
@@ -99,7 +99,7 @@ static int64_t next_look_ms(const struct request *request)
 	int64_t due_in_ms = write->due_ms - env_wall_ms(request->loop->env);
 
 	if (write->state != STATE_UNKNOWN || !record_is_scheduled(write) ||
-	    !promise_next_action(request, *write).awaits_resend_by_retry)
+	    !request_next_action(request, *write).awaits_resend_by_retry)
 		return remaining_ms(request);
 	return MIN(remaining_ms(request), MAX(due_in_ms, 0) + RESEND_SPARE_MS);
 }

@@ -18,7 +18,7 @@
 #include "gate/background/background.h"
 #include "gate/background/plan.h"
 #include "gate/flow/declared/delivery.h"
-#include "gate/flow/declared/promise.h"
+#include "gate/flow/declared/planned_send.h"
 #include "gate/flow/preview.h"
 #include "gate/peers_status.h"
 #include "gate/tap.h"
@@ -240,7 +240,7 @@ static void tell_wait(struct request *request)
 
 	write.updated_ms = write.sent_ms = env_wall_ms(request->loop->env);
 	write.due_ms = request->command.move.schedule.next_ms;
-	left_ms = promise_next_action(request, write).recovery_ms;
+	left_ms = request_next_action(request, write).recovery_ms;
 	request->recovers_itself = policy_is_declared_write(&request->policy) && left_ms >= 0;
 	if (asked_wait(request).until_ms)
 		problem->after_s = request->forward.retry_after_s;

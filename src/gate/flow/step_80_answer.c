@@ -7,7 +7,7 @@
  */
 #include "gate/flow/declared/declared.h"
 #include "gate/flow/declared/enclosing_call.h"
-#include "gate/flow/declared/promise.h"
+#include "gate/flow/declared/planned_send.h"
 #include "gate/flow/declared/wording.h"
 #include "gate/flow/inbox.h"
 #include "gate/flow/request.h"
@@ -63,7 +63,7 @@ enum step step_answer_start(struct request *request)
 		end_piped(request);
 		return FLOW_WAITS;
 	}
-	if (!promise_add_to_answer(request))
+	if (!planned_send_explain(request))
 		relay_upstream_error(request);
 	wording_complete(request, &request->result);
 	enclosing_call_note(request);

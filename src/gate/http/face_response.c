@@ -5,7 +5,7 @@
 
 #include "base/buf.h"
 #include "gate/caller/sdk.h"
-#include "gate/flow/declared/promise.h"
+#include "gate/flow/declared/planned_send.h"
 #include "gate/headers.h"
 #include "gate/http/cors.h"
 #include "gate/http/face.h"
@@ -55,7 +55,7 @@ static void operation_headers(const struct request *request, struct buf *out)
 		time_format(request->result.expires_ms, text);
 		write_own(out, STR("Operation-Expires"), text);
 	}
-	if (shows_operation(request) && promise_is_made(request))
+	if (shows_operation(request) && planned_send_exists(request))
 		write_own(out, STR("Operation-Will-Send"), "true");
 	if (request->result.is_replay)
 		buf_append_str(out, STR("Idempotent-Replayed: true\r\n"));

@@ -3,7 +3,7 @@
 
 #include "core/path_mask.h"
 #include "gate/background/pending_sends.h"
-#include "gate/flow/declared/promise.h"
+#include "gate/flow/declared/planned_send.h"
 #include "gate/project.h"
 #include "store/blocking.h"
 
@@ -162,12 +162,12 @@ static void report_background(const struct request *request, const struct report
 	else if (write->has_finish && item.detail == DETAIL_MAY_FINISH)
 		return; /* a settlement returns too few fields to tell, so a review decides */
 	else if (!listed && write->is_dispatched && write->state != STATE_UNKNOWN &&
-		 promise_will_send(request))
+		 planned_send_of(request))
 		item.kind = REPORT_QUEUED;
 	if (!report_is_open(item.kind))
 		return;
-	next = promise_next_action(request, *write);
-	next.send = promise_will_send(request);
+	next = request_next_action(request, *write);
+	next.send = planned_send_of(request);
 	describe_sending(settings, write, &next, &item);
 	run_report_add(report, &item);
 }

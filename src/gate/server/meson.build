@@ -15,6 +15,6 @@ sources += files(
   'routing.c',
   'stored_v1/former_accounts.c',
   'stored_v1/recorded_keys.c',
-  'stored_v1/survey.c',
+  'stored_v1/inference.c',
   'stored_v1/unkeyed.c',
   'worker.c')

@@ -3,7 +3,7 @@
  * content, so the text always says whether anything ran and what to do next.
  */
 #include "base/shell_word.h"
-#include "gate/flow/declared/promise.h"
+#include "gate/flow/declared/planned_send.h"
 #include "gate/report/declared_report.h"
 #include "gate/tap.h"
 #include "mcp/protocol/schema.h"
@@ -35,7 +35,7 @@ static struct str metadata(struct mcp_call *call, const struct request_result *r
 			json_pair(&json, "token", call->request->token);
 		json_pair(&json, "state", str_from(operation_state_name(result->state)));
 	}
-	if (result->has_operation && promise_is_made(call->request))
+	if (result->has_operation && planned_send_exists(call->request))
 		json_put_boolean(&json, "will_send", true);
 	if (result->problem.problem) {
 		json_pair(&json, "problem", str_from(kind->slug));

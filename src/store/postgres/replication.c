@@ -22,7 +22,7 @@ struct receiver {
 	bool is_connected, is_listed;
 };
 
-struct survey {
+struct check {
 	const struct pg_replication_policy *policy;
 	int quorum;		/* 0: commits wait for nobody */
 	int listed[ROLE_COUNT]; /* connected receivers that can confirm a commit */
@@ -72,7 +72,7 @@ static void describe(const struct receiver *receiver, char out[DESCRIPTION_SIZE]
 			 receiver->slot.at);
 }
 
-static void object_to_standby(struct survey *survey, const struct receiver *receiver)
+static void object_to_standby(struct check *check, const struct receiver *receiver)
 {
 	const char *absence = "";
 	char description[DESCRIPTION_SIZE];
@@ -82,19 +82,19 @@ static void object_to_standby(struct survey *survey, const struct receiver *rece
 					     : ". It is disconnected; if it is gone, delete its "
 					       "row from the table counterfoil.receiver";
 	describe(receiver, description);
-	snprintf(survey->objection, sizeof(survey->objection),
+	snprintf(check->objection, sizeof(check->objection),
 		 "the server replicates asynchronously to %s, so a failover could execute writes "
 		 "twice: set synchronous_standby_names, list that name in never_promoted, or "
 		 "accept the risk with allow_async_replication%s",
 		 description, absence);
 }
 
-static void object_to_confirmer(struct survey *survey, const struct receiver *receiver)
+static void object_to_confirmer(struct check *check, const struct receiver *receiver)
 {
 	char description[DESCRIPTION_SIZE];
 
 	describe(receiver, description);
-	snprintf(survey->objection, sizeof(survey->objection),
+	snprintf(check->objection, sizeof(check->objection),
 		 "synchronous_standby_names lets %s confirm commits, but it cannot be promoted, so "
 		 "a failover could execute writes twice: list only standbys there, by name, or "
 		 "accept the risk with allow_async_replication",
@@ -103,26 +103,25 @@ static void object_to_confirmer(struct survey *survey, const struct receiver *re
 
 static int read_receivers(void *context, const PGresult *rows)
 {
-	struct survey *survey = context;
+	struct check *check = context;
 
 	for (int i = 0; i < PQntuples(rows); i++) {
 		struct receiver receiver = {0};
 		int r = pg_read(rows, i, NULL,
 				PG_VALUES(PG(receiver.slot), PG(receiver.name), PG(receiver.kind),
 					  PG(receiver.is_connected), PG(receiver.is_listed),
-					  PG(survey->quorum)));
+					  PG(check->quorum)));
 		enum role role;
 
 		if (r < 0)
 			return r;
-		role = role_of(&receiver, survey->policy);
-		survey->listed[role] += receiver.is_listed;
-		if (role == ROLE_STANDBY && !survey->quorum)
-			object_to_standby(survey, &receiver);
-		else if (receiver.is_listed &&
-			 (role == ROLE_OTHER ||
-			  (role == ROLE_BACKUP && !survey->listed[ROLE_OTHER])))
-			object_to_confirmer(survey, &receiver);
+		role = role_of(&receiver, check->policy);
+		check->listed[role] += receiver.is_listed;
+		if (role == ROLE_STANDBY && !check->quorum)
+			object_to_standby(check, &receiver);
+		else if (receiver.is_listed && (role == ROLE_OTHER || (role == ROLE_BACKUP &&
+								       !check->listed[ROLE_OTHER])))
+			object_to_confirmer(check, &receiver);
 	}
 	return 0;
 }
@@ -132,18 +131,18 @@ static int read_receivers(void *context, const PGresult *rows)
  * is only a candidate. A base backup is temporary and confirms only whole log segments, so it
  * counts when no standby is connected.
  */
-static bool is_safe(const struct survey *survey)
+static bool is_safe(const struct check *check)
 {
-	int backups = survey->listed[ROLE_STANDBY] ? 0 : survey->listed[ROLE_BACKUP];
+	int backups = check->listed[ROLE_STANDBY] ? 0 : check->listed[ROLE_BACKUP];
 
-	if (!survey->quorum)
-		return !survey->objection[0];
-	return survey->listed[ROLE_OTHER] + backups < survey->quorum;
+	if (!check->quorum)
+		return !check->objection[0];
+	return check->listed[ROLE_OTHER] + backups < check->quorum;
 }
 
 int pg_check_replication(struct pg_connection *db, const struct pg_replication_policy *policy)
 {
-	struct survey survey = {.policy = policy};
+	struct check check = {.policy = policy};
 	int r;
 
 	if (policy->allows_async_replicas)
@@ -152,10 +151,10 @@ int pg_check_replication(struct pg_connection *db, const struct pg_replication_p
 	pg_send_read(db,
 		     "SELECT slot, name, kind, is_connected, is_listed, quorum"
 		     " FROM counterfoil.receivers()",
-		     NULL, read_receivers, &survey);
+		     NULL, read_receivers, &check);
 	r = pg_commit(db);
-	if (r < 0 || is_safe(&survey))
+	if (r < 0 || is_safe(&check))
 		return r;
-	memcpy(db->why, survey.objection, sizeof(db->why));
+	memcpy(db->why, check.objection, sizeof(db->why));
 	return FAIL_CONFIG;
 }

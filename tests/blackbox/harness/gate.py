@@ -161,7 +161,7 @@ class Gate:
         text = config if isinstance(config, str) else yaml(config)
         if self.version is not Version.AS_WRITTEN and 'version' not in (settings := parsed(text)):
             settings = upgraded(settings, self.version)
-            self.has_business_keys = self.version is Version.TWO
+            self.has_business_keys = self.version is Version.BY_BUSINESS_KEY
             self.is_transparent = settings.get('client_mode', 'transparent') == 'transparent'
             text = json_module.dumps(settings, indent=1)
         self.config_file.write_text(with_store(text, self.data))

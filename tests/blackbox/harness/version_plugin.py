@@ -19,7 +19,7 @@ def pytest_configure(config):
 
 @pytest.hookimpl(tryfirst=True)  # before any fixture starts a gateway
 def pytest_runtest_setup(item):
-    Version.default = Version.TWO_BY_IDEMPOTENCY_KEY
+    Version.default = Version.BY_IDEMPOTENCY_KEY
 
 
 def pytest_generate_tests(metafunc):
@@ -29,10 +29,10 @@ def pytest_generate_tests(metafunc):
     keeps_its_keys = test.get_closest_marker('idempotency_keys')
     cases = []
     if not test.get_closest_marker('business_keys'):
-        cases.append(pytest.param(Version.TWO_BY_IDEMPOTENCY_KEY, id='by_idempotency_key',
+        cases.append(pytest.param(Version.BY_IDEMPOTENCY_KEY, id='by_idempotency_key',
                                   marks=[] if keeps_its_keys else pytest.mark.second_kind_of_key))
     if not keeps_its_keys:
-        cases.append(pytest.param(Version.TWO, id='by_business_key'))
+        cases.append(pytest.param(Version.BY_BUSINESS_KEY, id='by_business_key'))
     metafunc.parametrize('file_version', cases, indirect=True)
 
 

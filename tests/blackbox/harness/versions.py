@@ -1,7 +1,7 @@
 """Runs one test with both kinds of key. See "Both kinds of key" in tests/README.md.
 
 The test gives settings without `version`, and names each write with a `token`. `Gate` completes the settings with
-`upgraded`. With `Version.TWO`, it sends the token as a business key, and retries change or omit the idempotency key.
+`upgraded`. With `Version.BY_BUSINESS_KEY`, it sends the token as a business key, and retries change or omit the idempotency key.
 A write without a token is named by its body. Actions under `x-version-2-actions` are added to the others.
 """
 import collections
@@ -19,8 +19,8 @@ OTHER_WRITES = {'other.one': '/{a}', 'other.two': '/{a}/{b}', 'other.three': '/{
 
 class Version(enum.Enum):
     AS_WRITTEN = enum.auto()  # for the files of an earlier release
-    TWO = enum.auto()
-    TWO_BY_IDEMPOTENCY_KEY = enum.auto()  # no action gets a business key
+    BY_BUSINESS_KEY = enum.auto()
+    BY_IDEMPOTENCY_KEY = enum.auto()  # no action gets a business key
 
 
 # Of a gateway whose test names no version. version_plugin.py sets it for tests, so this is for scripts.
@@ -69,7 +69,7 @@ def upgraded(settings, version):
         settings['undeclared'] = 'record'
         if not profile:
             actions.update({name: {'route': f'POST {path}'} for name, path in OTHER_WRITES.items()})
-    if version is Version.TWO:
+    if version is Version.BY_BUSINESS_KEY:
         settings.setdefault('tokens', {}).setdefault('ignore_headers', []).append(KEY_HEADER)
         for name in [*actions, *(actions_of(profile) if profile else [])]:
             action = actions.setdefault(name, {})

@@ -479,7 +479,7 @@ bool is_refusal(const struct submission *request, int status, const char *proble
 {
 	return has_problem(request, problem) &&
 	       (!request->status || !has_business_key(request) ||
-		(request->status == status && (status != 503 || is_promise(request) ||
+		(request->status == status && (status != 503 || is_send_planned(request) ||
 					       http_header(request->text, "Retry-After").len)));
 }
 

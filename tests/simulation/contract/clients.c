@@ -238,7 +238,7 @@ static void retry(struct sender *sender)
 		delay = 30 * SECOND;
 	/* Resends that fail prolong a pause, for which an approved or unknown write waits. */
 	if ((action->has_finish || action->has_hold) &&
-	    (has_problem(sender->latest, "operation-queued") || is_promise(sender->latest)) &&
+	    (has_problem(sender->latest, "operation-queued") || is_send_planned(sender->latest)) &&
 	    sender->calm_tries > TRIES_MAX / 2)
 		delay = 10 * SECOND;
 	/* The exception to 21: another write hides a failure from a client that does not wait. */

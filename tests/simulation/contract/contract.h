@@ -519,7 +519,7 @@ bool was_finished(const struct submission *write);
 /* Counts those of its operation, because a retry that continues one does not reset them. */
 int attempts_of(const struct submission *write);
 /* Does its response say that the gateway will send a missing write? */
-bool is_promise(const struct submission *request);
+bool is_send_planned(const struct submission *request);
 void finish_note_absence(struct submission *write);
 void finish_check_arrival(struct submission *write);
 /* The upstream has left the outcome of its last arrival open. */

@@ -265,7 +265,7 @@ void finish_expect_resend(struct submission *write)
 		event_after(resend_due(write) - now(), check_was_resent, write);
 }
 
-bool is_promise(const struct submission *request)
+bool is_send_planned(const struct submission *request)
 {
 	return has_problem(request, "outcome-unknown") && names(request, "\"finish_by\"");
 }
@@ -336,7 +336,7 @@ void finish_check_response(const struct submission *request)
 			  !has_problem(request, "operation-queued");
 	int wait_ms = contract.outage_until ? RETRY_AFTER_S * 1000 : settle_ms_of(request->action);
 
-	if (is_promise(request))
+	if (is_send_planned(request))
 		check_promise(request, write);
 	else if (write && is_unknown && is_being_finished(write) && is_undisturbed() &&
 		 !may_have_ended(write, (wait_ms + PROBE_MS) * MS) &&
@@ -382,7 +382,7 @@ static bool is_taken_over(const struct submission *write, const struct submissio
 /* Finishing never restarts for the same operation. */
 static bool may_continue(const struct submission *retry, const struct submission *write)
 {
-	return write < retry && write->after.began && !is_promise(retry) &&
+	return write < retry && write->after.began && !is_send_planned(retry) &&
 	       (!write->operation.len || !retry->operation.len ||
 		str_equal(write->operation, retry->operation));
 }
@@ -390,11 +390,12 @@ static bool may_continue(const struct submission *retry, const struct submission
 bool finish_is_lost(const struct submission *write)
 {
 	if (!write->action->has_finish ||
-	    !(is_promise(write) || (write->after.began && had_setting(write, CERTAINLY))))
+	    !(is_send_planned(write) || (write->after.began && had_setting(write, CERTAINLY))))
 		return false;
 	for_each_submission (each) {
 		/* A client that was promised nothing may have got the failure itself. */
-		bool is_told = each->error && each->error->declined && !is_promise(each->error);
+		bool is_told =
+			each->error && each->error->declined && !is_send_planned(each->error);
 
 		if (has_same_key(each, write, POSSIBLY) &&
 		    (each->executed || each->was_job || each->was_listed || is_told ||

@@ -10,7 +10,7 @@
 #include "core/rules/denial.h"
 #include "core/text.h"
 #include "gate/flow/declared/declared.h"
-#include "gate/flow/declared/promise.h"
+#include "gate/flow/declared/planned_send.h"
 #include "store/blocking.h"
 #include "json/scan.h"
 
@@ -49,7 +49,7 @@ void wording_complete(const struct request *request, struct request_result *resu
 		return;
 	problem->is_for_client = true;
 	if (problem_is_unknown(problem->problem) && request->recovers_itself &&
-	    promise_next_action(request, request->command.operation).awaits_resend_by_retry) {
+	    request_next_action(request, request->command.operation).awaits_resend_by_retry) {
 		problem->has_advice = true;
 		problem->advice = ADVICE_SAME_KEY;
 	}
@@ -237,11 +237,11 @@ static bool explain_hold(const struct request *request, struct problem_facts *pr
 
 static const char *who_sends(const struct request *request, const struct problem_facts *problem)
 {
-	if (promise_is_made(request))
+	if (planned_send_exists(request))
 		return " If it is missing, the gateway will send it. Do not make it another way.";
 	return problem_advice(problem) == ADVICE_SAME_KEY ||
 			       (problem->problem == PROBLEM_OUTCOME_UNKNOWN &&
-				!promise_will_send(request))
+				!planned_send_of(request))
 		       ? " " NOT_BY_ITSELF
 		       : "";
 }

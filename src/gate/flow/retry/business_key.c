@@ -12,7 +12,7 @@
 #include "gate/flow/declared/delivery.h"
 #include "gate/flow/declared/earlier.h"
 #include "gate/flow/declared/enclosing_call.h"
-#include "gate/flow/declared/promise.h"
+#include "gate/flow/declared/planned_send.h"
 #include "gate/flow/recognise.h"
 #include "gate/flow/secret_path.h"
 #include "gate/project.h"
@@ -291,7 +291,7 @@ static void judge_by_arrival(struct request *request, struct declared_lookup *lo
 	bool is_in_call = request->declared->claim.is_in_call;
 
 	if (is_in_call && hit->is_past_hold && !write->is_followed &&
-	    promise_hold_lasts(request, write)) {
+	    call_write_holds_retry(request, write)) {
 		hit->is_past_hold = hit->is_untold = false;
 		hit->holds_key = true;
 	}

@@ -5,7 +5,7 @@
 #include "gate/flow/retry/retry.h"
 
 #include "gate/background/plan.h"
-#include "gate/flow/declared/promise.h"
+#include "gate/flow/declared/planned_send.h"
 #include "gate/flow/keys/client_key.h"
 
 static int64_t upstream_wait_ms(const struct request *request)
@@ -26,12 +26,12 @@ static enum step await_recovery(struct request *request, enum problem problem)
 {
 	const struct store_operation *write = &request->command.operation;
 	int64_t now_ms = env_wall_ms(request->loop->env);
-	int64_t left_ms = promise_next_action(request, *write).recovery_ms;
+	int64_t left_ms = request_next_action(request, *write).recovery_ms;
 
 	request->probe_doubt = write->probe_doubt;
 	/* After a crash, a write is due even if nothing can recover it. */
-	if (!request->probe_doubt.len && !promise_is_due(request) && step_wait_is_wished(request) &&
-	    can_find_out(request) && write->due_ms &&
+	if (!request->probe_doubt.len && !planned_send_finishes(request) &&
+	    step_wait_is_wished(request) && can_find_out(request) && write->due_ms &&
 	    (write->due_ms - now_ms < request->wait_until_ms - request->loop->now_ms ||
 	     plan_is_probing(&request->policy, write, now_ms)))
 		return STEP_WAIT;
@@ -65,7 +65,7 @@ enum step retry_recover(struct request *request)
 		return await_recovery(request, problem);
 	/* It may have joined a background look, which does not resend such a write. */
 	if (request->reconciliation == RECONCILE_ASKED && request->epoch == request->looked_epoch &&
-	    promise_next_action(request, request->command.operation).retry_may_resend)
+	    request_next_action(request, request->command.operation).retry_may_resend)
 		request->reconciliation = RECONCILE_WILL_ASK_AGAIN;
 	if (!request_has_reconciled(request) && can_find_out(request))
 		return STEP_FIND_OUT;

@@ -8,8 +8,8 @@
 
 #include "base/err.h"
 #include "gate/background/background.h"
-#include "gate/flow/concealment.h"
 #include "gate/flow/preview.h"
+#include "gate/flow/withholding.h"
 #include "store/logic/rules.h"
 
 static unsigned common_conditions(const struct request *request,
@@ -75,9 +75,9 @@ static void show_write(struct request *request, const struct retry *retry)
 		if (shown->state == STATE_UNKNOWN && !request_has_reconciled(request))
 			request_preview_retry(request);
 		if (retry->facts.request == REQUEST_CHANGED &&
-		    concealment_is_due(request->policy.settings, request->worker->gate->vault,
-				       shown, &request->headers, request->mem))
-			concealment_apply(shown);
+		    withholding_applies(request->policy.settings, request->worker->gate->vault,
+					shown, &request->headers, request->mem))
+			withhold_response(shown);
 	}
 	request_take_operation(request);
 }

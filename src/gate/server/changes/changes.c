@@ -302,7 +302,7 @@ static int make_pass(struct load *load, char *why, size_t why_size)
 			use_definition(load, &load->keys->actions[i]);
 	}
 	if (!load->failure)
-		load_survey_version_1(load);
+		load_infer_version_1(load);
 	load_check_definitions(load);
 	if (load->failure)
 		return load->failure;

@@ -98,7 +98,7 @@ void load_warn_of_dropped_hosts(struct load *load, const char *file);
 /* renamed_caps.c: a failure loses only the warning. */
 void load_warn_of_renamed_caps(struct load *load, const char *file);
 
-/* stored_v1/survey.c */
-void load_survey_version_1(struct load *load);
+/* stored_v1/inference.c */
+void load_infer_version_1(struct load *load);
 
 #endif

@@ -23,7 +23,7 @@ enum {
 };
 
 /* The document, which ends after its last account. Times are little-endian. */
-struct account_survey {
+struct account_scan {
 	uint64_t done_ms;	    /* older operations have been searched */
 	uint64_t started_ms;	    /* of the search of newer ones; 0: it has finished */
 	struct operation_id before; /* where that continues */
@@ -31,7 +31,7 @@ struct account_survey {
 	struct former_account accounts[ACCOUNTS_MAX];
 };
 
-static void add_account(struct account_survey *survey, size_t *count,
+static void add_account(struct account_scan *scan, size_t *count,
 			const struct store_operation *record)
 {
 	struct former_account own = {.action = htole64((uint64_t)hash_to_int(record->action))};
@@ -40,56 +40,56 @@ static void add_account(struct account_survey *survey, size_t *count,
 
 	if (!record->run.len || !former_account_read(record->account, &own.account))
 		return;
-	while (i < *count && (survey->accounts[i].action != own.action ||
-			      !hash_equal(&survey->accounts[i].account, &own.account)))
+	while (i < *count && (scan->accounts[i].action != own.action ||
+			      !hash_equal(&scan->accounts[i].account, &own.account)))
 		i++;
 	if (i == *count && i < ACCOUNTS_MAX)
-		survey->accounts[(*count)++] = own;
-	until_ms = i < ACCOUNTS_MAX ? &survey->accounts[i].until_ms : &survey->overflow_ms;
+		scan->accounts[(*count)++] = own;
+	until_ms = i < ACCOUNTS_MAX ? &scan->accounts[i].until_ms : &scan->overflow_ms;
 	if (le64toh(*until_ms) < (uint64_t)record->expires_ms)
 		*until_ms = htole64((uint64_t)record->expires_ms);
 }
 
-static int search_page(struct gate *gate, struct account_survey *survey, size_t *count)
+static int search_page(struct gate *gate, struct account_scan *scan, size_t *count)
 {
 	struct arena mem;
 	struct store_command list = {.kind = STORE_LIST,
 				     .mem = &mem,
-				     .page = {.before = survey->before, .limit = STORE_LIST_MAX},
-				     .list = {.filter_from_ms = (int64_t)le64toh(survey->done_ms),
+				     .page = {.before = scan->before, .limit = STORE_LIST_MAX},
+				     .list = {.filter_from_ms = (int64_t)le64toh(scan->done_ms),
 					      .filter_keys = KEYS_UNNAMED}};
 
 	arena_init(&mem, PAGE_MEMORY);
 	gate_ask_now(gate->store, &list);
 	for (size_t i = 0; list.result == 0 && i < list.list.found_count; i++)
-		add_account(survey, count, &list.list.found[i]);
+		add_account(scan, count, &list.list.found[i]);
 	arena_fini(&mem);
-	survey->before = list.page.has_more ? list.page.next_before : (struct operation_id){0};
+	scan->before = list.page.has_more ? list.page.next_before : (struct operation_id){0};
 	if (!list.page.has_more) {
-		survey->done_ms = survey->started_ms;
-		survey->started_ms = 0;
+		scan->done_ms = scan->started_ms;
+		scan->started_ms = 0;
 	}
 	return list.result;
 }
 
 /* A search that an earlier load began is followed by one of the operations since. */
-static int search(struct gate *gate, struct account_survey *survey, size_t *count, uint64_t now_ms)
+static int search(struct gate *gate, struct account_scan *scan, size_t *count, uint64_t now_ms)
 {
-	uint64_t goal_ms = htole64(now_ms - OVERLAP_MS), age_ms = now_ms - le64toh(survey->done_ms);
+	uint64_t goal_ms = htole64(now_ms - OVERLAP_MS), age_ms = now_ms - le64toh(scan->done_ms);
 	int r = 0, pages = 0;
 
-	if (le64toh(survey->done_ms) > now_ms) /* the clock was set back */
-		survey->done_ms = 0;
+	if (le64toh(scan->done_ms) > now_ms) /* the clock was set back */
+		scan->done_ms = 0;
 	do {
-		if (!survey->started_ms)
-			survey->started_ms = goal_ms;
-		r = search_page(gate, survey, count);
-	} while (++pages < PAGES_MAX && r == 0 && survey->done_ms != goal_ms);
+		if (!scan->started_ms)
+			scan->started_ms = goal_ms;
+		r = search_page(gate, scan, count);
+	} while (++pages < PAGES_MAX && r == 0 && scan->done_ms != goal_ms);
 	if (r == 0 && (pages > 1 || age_ms > SAVE_MS))
 		documents_write(
 			gate, DOCUMENT,
-			str_of((const char *)survey, offsetof(struct account_survey, accounts) +
-							     *count * sizeof(*survey->accounts)));
+			str_of((const char *)scan, offsetof(struct account_scan, accounts) +
+							   *count * sizeof(*scan->accounts)));
 	return r;
 }
 
@@ -101,30 +101,30 @@ int former_accounts_load(struct load *load)
 	struct settings *settings = load->settings;
 	uint64_t now_ms = (uint64_t)load->now_ms;
 	size_t *count = &settings->named.former_count;
-	struct account_survey *survey;
+	struct account_scan *scan;
 	struct buf stored;
 	int r;
 
-	survey = arena_zalloc(&settings->mem, sizeof(*survey));
-	if (!survey)
+	scan = arena_zalloc(&settings->mem, sizeof(*scan));
+	if (!scan)
 		return fail(FAIL_MEMORY);
-	buf_init(&stored, sizeof(*survey));
+	buf_init(&stored, sizeof(*scan));
 	r = documents_read(gate, DOCUMENT, &stored);
 	if (stored.len)
-		memcpy(survey, stored.at, stored.len);
+		memcpy(scan, stored.at, stored.len);
 	buf_fini(&stored);
 	for (size_t i = 0; i < ACCOUNTS_MAX; i++) {
-		if (le64toh(survey->accounts[i].until_ms) > now_ms)
-			survey->accounts[(*count)++] = survey->accounts[i];
+		if (le64toh(scan->accounts[i].until_ms) > now_ms)
+			scan->accounts[(*count)++] = scan->accounts[i];
 	}
 	if (r == 0)
-		r = search(gate, survey, count, now_ms);
-	settings->named.former = survey->accounts;
-	if (le64toh(survey->overflow_ms) > now_ms)
+		r = search(gate, scan, count, now_ms);
+	settings->named.former = scan->accounts;
+	if (le64toh(scan->overflow_ms) > now_ms)
 		load_warn(load, WARN_RUN, "configuration",
 			  STR(MISSED "more than 1024 credentials have such keys"),
 			  "check the upstream before you repeat work from before the upgrade");
-	else if (survey->started_ms)
+	else if (scan->started_ms)
 		load_warn(load, WARN_RUN, "configuration",
 			  STR(MISSED "the store is too large to search in one start"),
 			  "reload the gateway, or run `true` with this file, until this warning "

@@ -43,7 +43,7 @@ struct survey_state {
 	struct recorded_key *declarations;
 	size_t declaration_count;
 	const struct recorded_key *recorded; /* the declaration of the visited write; or NULL */
-	struct definition_entry last;	     /* this project's last survey */
+	struct definition_entry last;	     /* this project's last inference */
 	unsigned risks;
 	size_t named_count; /* keys in accounts that have a name */
 	int source;	    /* accounts.from of the last one that was read */
@@ -79,11 +79,11 @@ static bool is_of_project(const struct load *load, const struct store_operation 
 
 /* May the write have gone to this action's upstream? Then *out_base is the base path that it had.
  */
-static bool may_be_at(const struct survey_state *survey, const struct store_operation *write,
+static bool may_be_at(const struct survey_state *inference, const struct store_operation *write,
 		      const struct action *action, struct str *out_base)
 {
 	const struct settings_upstream *upstream =
-		&survey->load->settings->upstreams[action->upstream];
+		&inference->load->settings->upstreams[action->upstream];
 	const struct settings_url *url = upstream_first_url(upstream);
 	struct str name = upstream_plain_name(write->upstream);
 
@@ -91,22 +91,22 @@ static bool may_be_at(const struct survey_state *survey, const struct store_oper
 		return str_equal(name, upstream->name) || str_equal(name, action->server) ||
 		       !write->action.len;
 	*out_base = url->base_path;
-	if (survey->recorded) {
-		*out_base = survey->recorded->base_path;
-		return recorded_key_is_at(survey->recorded, url);
+	if (inference->recorded) {
+		*out_base = inference->recorded->base_path;
+		return recorded_key_is_at(inference->recorded, url);
 	}
 	if (str_contains(name, STR("://"))) { /* of --host */
 		*out_base = STR("");
 		return str_equal(str_after(name, STR("://")), url->authority);
 	}
-	return is_of_project(survey->load, write) || str_equal(write->action, action->name) ||
+	return is_of_project(inference->load, write) || str_equal(write->action, action->name) ||
 	       (str_equal(name, upstream->name) && !upstream->realm.len);
 }
 
-static void find_action(const struct survey_state *survey, struct recovery *it)
+static void find_action(const struct survey_state *inference, struct recovery *it)
 {
 	const struct store_operation *write = it->key->write;
-	const struct load *load = survey->load;
+	const struct load *load = inference->load;
 
 	for (size_t i = 0; i < load->settings->action_count; i++) {
 		const struct action *action = &load->settings->actions[i];
@@ -114,13 +114,13 @@ static void find_action(const struct survey_state *survey, struct recovery *it)
 		struct key_definition place = keys->own;
 
 		if (!str_equal(write->method, action->method) ||
-		    !may_be_at(survey, write, action, &place.base_path))
+		    !may_be_at(inference, write, action, &place.base_path))
 			continue;
 		if (is_tool_call(write) && !str_equal(path_last_segment(write->path),
 						      path_last_segment(action->route.pattern)))
 			continue;
-		if (survey->recorded &&
-		    !recorded_key_has_operation(survey->recorded, place.operation))
+		if (inference->recorded &&
+		    !recorded_key_has_operation(inference->recorded, place.operation))
 			continue;
 		if (load_find_action(load, &place, write->path, it->mem) == keys &&
 		    (!it->now || str_equal(write->action, action->name) ||
@@ -341,10 +341,10 @@ static bool has_searchable(const struct action_field *fields, size_t count)
  * several parts. Such a key contains the parts' names, so a wrong choice of that many finds
  * nothing. An erased write has only the term of its declaration.
  */
-static struct str recover_from_count(const struct survey_state *survey, struct recovery *it)
+static struct str recover_from_count(const struct survey_state *inference, struct recovery *it)
 {
 	const struct rule_unique *present = &it->action->unique, empty = it->old.unique;
-	size_t terms = it->key->term_count - (survey->recorded != NULL), count = 0, listed = 0;
+	size_t terms = it->key->term_count - (inference->recorded != NULL), count = 0, listed = 0;
 	size_t wanted = it->key->is_named ? MAX(terms, 2) - 1 : 0;
 	bool is_erased = record_is_erased(it->key->write);
 	struct rule_part choices[CHOICES_MAX], part;
@@ -369,9 +369,9 @@ static struct str recover_from_count(const struct survey_state *survey, struct r
 			if (set >> i & 1)
 				add_part(it, choices[i]);
 		}
-		if ((it->key->is_named || is_erased) && has_declaration_term(survey->load, it)) {
+		if ((it->key->is_named || is_erased) && has_declaration_term(inference->load, it)) {
 			it->old.has_assumed_parts = false;
-			keep(survey->load, it,
+			keep(inference->load, it,
 			     it->key->is_named ? KEY_FORMAT_NAMED : KEY_FORMAT_PLAIN);
 			return STR("");
 		}
@@ -379,7 +379,7 @@ static struct str recover_from_count(const struct survey_state *survey, struct r
 		it->old.has_assumed_parts =
 			size == wanted || (size + 1 == wanted && set == (1u << listed) - 1);
 		if (size == wanted || size == count || set == (1u << listed) - 1)
-			keep(survey->load, it,
+			keep(inference->load, it,
 			     it->key->is_named ? KEY_FORMAT_NAMED : KEY_FORMAT_PLAIN);
 	}
 	if (is_erased)
@@ -447,9 +447,9 @@ static void recover_type(struct recovery *it, const struct rule_part *part, stru
 }
 
 /* Returns the name of a part that the present key lacks; or empty. */
-static struct str recover(const struct survey_state *survey, struct recovery *it)
+static struct str recover(const struct survey_state *inference, struct recovery *it)
 {
-	const struct recorded_key *recorded = survey->recorded;
+	const struct recorded_key *recorded = inference->recorded;
 
 	it->old = it->now->own;
 	it->old.name = it->key->write->action;
@@ -459,20 +459,20 @@ static struct str recover(const struct survey_state *survey, struct recovery *it
 	if (it->values.count && !(recorded && it->key->is_named))
 		recover_from_values(it);
 	else if (recorded && !recorded->is_cut)
-		recover_from_names(survey->load, it, recorded->by);
+		recover_from_names(inference->load, it, recorded->by);
 	else
-		return recover_from_count(survey, it);
+		return recover_from_count(inference, it);
 	if (recorded && !is_tool_call(it->key->write))
-		recover_realm(survey->load, it);
+		recover_realm(inference->load, it);
 	for (size_t i = 0; it->old.name.len && i < MIN(it->values.count, it->old.unique.count);
 	     i++) {
 		if (it->parts[i].pointer.len)
 			recover_type(it, &it->parts[i], it->values.parts[i]);
 	}
 	if (it->key->is_named)
-		keep(survey->load, it, KEY_FORMAT_NAMED);
+		keep(inference->load, it, KEY_FORMAT_NAMED);
 	if (it->old.name.len && (it->values.count || !it->key->is_named))
-		keep(survey->load, it, KEY_FORMAT_PLAIN);
+		keep(inference->load, it, KEY_FORMAT_PLAIN);
 	return it->lost_type.len ? it->lost_type
 				 : key_definition_removed_part(&it->old, &it->now->own);
 }
@@ -514,20 +514,20 @@ static int read_source(struct load *load, const struct recovery *it)
 }
 
 /* Under any version 2 file, a run has the account of its API key or the local one. */
-static bool has_other_source(struct survey_state *survey, struct recovery *it)
+static bool has_other_source(struct survey_state *inference, struct recovery *it)
 {
 	const struct store_operation *write = it->key->write;
-	int from = survey->load->settings->accounts.from;
+	int from = inference->load->settings->accounts.from;
 	struct hash unused;
 
 	if (former_account_read(write->account, &unused) ||
 	    str_equal(write->account, STR(ACCOUNT_LOCAL)) || confirm(it, it->old.realm, true))
 		return false;
-	if (survey->named_count++ < SOURCE_SAMPLE || survey->named_count % SOURCE_SAMPLE == 0)
-		survey->source = read_source(survey->load, it);
-	return survey->source != (upstream_plain_name(write->upstream).len == write->upstream.len
-					  ? from
-					  : SETTINGS_ACCOUNTS_KEY);
+	if (inference->named_count++ < SOURCE_SAMPLE || inference->named_count % SOURCE_SAMPLE == 0)
+		inference->source = read_source(inference->load, it);
+	return inference->source != (upstream_plain_name(write->upstream).len == write->upstream.len
+					     ? from
+					     : SETTINGS_ACCOUNTS_KEY);
 }
 
 /* Has an earlier load recovered this server's definitions? Another file's counts if it is `id`. */
@@ -569,7 +569,7 @@ static struct str unverifiable_setting(const struct settings *settings, const st
 }
 
 /* *out_remedy is set if an action or `undeclared: keyed` is not enough. */
-static bool finds_client_key(struct survey_state *survey, struct recovery *it,
+static bool finds_client_key(struct survey_state *inference, struct recovery *it,
 			     const struct settings_upstream *upstream, struct str *out_remedy)
 {
 	const struct store_operation *write = it->key->write;
@@ -579,26 +579,26 @@ static bool finds_client_key(struct survey_state *survey, struct recovery *it,
 	if (is_scoped && !(it->action && it->action->is_token_scoped &&
 			   str_equal(it->action->name, write->action)))
 		*out_remedy = STR("Restore that action's name and its `token`");
-	else if (has_other_source(survey, it) ||
-		 (upstream && loses_account(survey->load, it, upstream)))
+	else if (has_other_source(inference, it) ||
+		 (upstream && loses_account(inference->load, it, upstream)))
 		*out_remedy = STR("Restore accounts.from and the upstream's `credential`");
-	return !out_remedy->len && (it->now || survey->load->settings->protects_intercepted);
+	return !out_remedy->len && (it->now || inference->load->settings->protects_intercepted);
 }
 
 /* An open write is held instead, because only a running gateway can end it. */
-static enum risk assess_unkeyed(struct survey_state *survey, struct recovery *it,
+static enum risk assess_unkeyed(struct survey_state *inference, struct recovery *it,
 				const struct settings_upstream *upstream, struct str *out_detail)
 {
 	const struct live_key *key = it->key;
 	const struct store_operation *write = key->write;
 	bool has_key = key->remembered_by == REMEMBERED_BY_CLIENT_KEY;
-	bool is_found = has_key && finds_client_key(survey, it, upstream, out_detail);
+	bool is_found = has_key && finds_client_key(inference, it, upstream, out_detail);
 	bool is_safe = !key->remembered_by || is_found ||
-		       unkeyed_hold_under_profile(&survey->unkeyed, key) ||
-		       unkeyed_hold(&survey->unkeyed, key, upstream);
+		       unkeyed_hold_under_profile(&inference->unkeyed, key) ||
+		       unkeyed_hold(&inference->unkeyed, key, upstream);
 
 	if (is_found)
-		unkeyed_hold_renewal(&survey->unkeyed, key, upstream, it->action);
+		unkeyed_hold_renewal(&inference->unkeyed, key, upstream, it->action);
 	if (upstream && key->is_in_task) {
 		*out_detail = STR("");
 		return RISK_TASK;
@@ -614,39 +614,39 @@ static enum risk assess_unkeyed(struct survey_state *survey, struct recovery *it
 	return has_key ? RISK_CLIENT_KEY : RISK_CONTENT;
 }
 
-static enum risk assess(struct survey_state *survey, struct recovery *it, struct str *out_detail)
+static enum risk assess(struct survey_state *inference, struct recovery *it, struct str *out_detail)
 {
 	const struct store_operation *write = it->key->write;
-	const struct action *namesake = settings_action(survey->load->settings, write->action);
-	bool is_own = is_of_project(survey->load, write);
+	const struct action *namesake = settings_action(inference->load->settings, write->action);
+	bool is_own = is_of_project(inference->load, write);
 	const struct settings_upstream *upstream;
 
 	if ((namesake && namesake->inbox.is_declared) ||
 	    str_starts_with(write->account, STR(ACCOUNT_OF_INBOXES)))
 		return RISK_NONE;
-	find_action(survey, it);
-	upstream = unkeyed_find_upstream(&survey->unkeyed, write, it->action);
+	find_action(inference, it);
+	upstream = unkeyed_find_upstream(&inference->unkeyed, write, it->action);
 	if (!it->key->until_ms)
-		return assess_unkeyed(survey, it, upstream, out_detail);
+		return assess_unkeyed(inference, it, upstream, out_detail);
 	if (it->now && it->now->own.id) {
 		read_summary(it);
-		*out_detail = recover(survey, it);
+		*out_detail = recover(inference, it);
 		if (record_is_erased(write) && /* an erasure must not stop a restart */
-		    was_recovered(survey->load, it->now->server, ANY_DEFINITION))
+		    was_recovered(inference->load, it->now->server, ANY_DEFINITION))
 			return RISK_NONE;
-		if (!out_detail->len && has_other_source(survey, it))
+		if (!out_detail->len && has_other_source(inference, it))
 			*out_detail = STR(DEFINITION_ACCOUNTS);
 		if (out_detail->len)
 			return RISK_PART;
-		if (loses_account(survey->load, it,
-				  &survey->load->settings->upstreams[it->action->upstream]))
+		if (loses_account(inference->load, it,
+				  &inference->load->settings->upstreams[it->action->upstream]))
 			return RISK_ACCOUNT;
-		if (was_recovered(survey->load, it->now->server, it->old.id))
+		if (was_recovered(inference->load, it->now->server, it->old.id))
 			return RISK_NONE;
-		*out_detail = unverifiable_setting(survey->load->settings, it);
+		*out_detail = unverifiable_setting(inference->load->settings, it);
 		return out_detail->len ? RISK_INFERRED : RISK_NONE;
 	}
-	if (!it->now && survey->recorded && namesake &&
+	if (!it->now && inference->recorded && namesake &&
 	    (is_tool_call(write) ? str_equal(path_last_segment(write->path),
 					     path_last_segment(namesake->route.pattern))
 				 : route_values(&namesake->route, write->path, NULL))) {
@@ -654,7 +654,7 @@ static enum risk assess(struct survey_state *survey, struct recovery *it, struct
 		return RISK_ADDRESS;
 	}
 	return is_own || upstream ||
-			       (it->now && (survey->recorded || namesake) &&
+			       (it->now && (inference->recorded || namesake) &&
 				!it->action->is_inherited)
 		       ? RISK_NO_KEY
 		       : RISK_NONE;
@@ -677,67 +677,69 @@ static bool is_accepted(const struct definition_entry *last, const struct store_
 /* A write has two declarations if both a pattern and an action gave it a key. */
 static bool visit(void *context, const struct live_key *key, struct arena *mem)
 {
-	struct survey_state *survey = context;
+	struct survey_state *inference = context;
 	struct str detail = STR("");
 	enum risk risk = RISK_NONE;
 
-	survey->recorded = NULL;
-	for (size_t i = 0; i < survey->declaration_count * key->term_count; i++) {
-		const struct recorded_key *declaration = &survey->declarations[i / key->term_count];
+	inference->recorded = NULL;
+	for (size_t i = 0; i < inference->declaration_count * key->term_count; i++) {
+		const struct recorded_key *declaration =
+			&inference->declarations[i / key->term_count];
 		struct str part = STR("");
 		enum risk found;
 
 		if (declaration->term != key->terms[i % key->term_count])
 			continue;
-		survey->recorded = declaration;
-		found = assess(survey, &(struct recovery){key, .mem = mem}, &part);
+		inference->recorded = declaration;
+		found = assess(inference, &(struct recovery){key, .mem = mem}, &part);
 		if (found && (!risk || found != RISK_INFERRED)) {
 			detail = part;
 			risk = found;
 		}
 	}
-	if (!survey->recorded)
-		risk = assess(survey, &(struct recovery){key, .mem = mem}, &detail);
-	if (risk && !is_accepted(&survey->last, key->write, risk)) {
-		survey->upstreams |= risk & RISKS_OF_UPSTREAM ? upstream_flag(key->write) : 0;
-		survey->risks |= risk;
-		survey->newest_risk_ms = MAX(survey->newest_risk_ms, key->write->created_ms);
-		load_add_risk(survey->load, key->write, risk, detail);
+	if (!inference->recorded)
+		risk = assess(inference, &(struct recovery){key, .mem = mem}, &detail);
+	if (risk && !is_accepted(&inference->last, key->write, risk)) {
+		inference->upstreams |= risk & RISKS_OF_UPSTREAM ? upstream_flag(key->write) : 0;
+		inference->risks |= risk;
+		inference->newest_risk_ms = MAX(inference->newest_risk_ms, key->write->created_ms);
+		load_add_risk(inference->load, key->write, risk, detail);
 	}
 	return true;
 }
 
-void load_survey_version_1(struct load *load)
+void load_infer_version_1(struct load *load)
 {
 	struct definition_entry *entry = load_find_entry(load, 0);
-	struct survey_state survey = {load, .last = entry ? *entry : (struct definition_entry){0}};
+	struct survey_state inference = {load,
+					 .last = entry ? *entry : (struct definition_entry){0}};
 	struct store_live_keys page = {0};
-	int64_t checked = load->shape ^ load->reach, surveyed_ms;
+	int64_t checked = load->shape ^ load->reach, scanned_ms;
 	size_t pages;
 
-	if (survey.last.checked != checked || survey.last.surveyed_ms > load->now_ms)
-		survey.last.surveyed_ms = survey.last.credential_until_ms = 0;
+	if (inference.last.checked != checked || inference.last.scanned_ms > load->now_ms)
+		inference.last.scanned_ms = inference.last.credential_until_ms = 0;
 	if (load->has_accepted) /* also what the old file wrote while that was stored */
-		survey.last.accepted_ms = INT64_MAX;
-	load->failure = recorded_keys_list(load->gate, &load->mem, &survey.declarations,
-					   &survey.declaration_count);
-	page.from_ms = survey.last.surveyed_ms;
-	unkeyed_begin(&survey.unkeyed, load);
-	pages = load_visit_keys(load, &page, visit, &survey);
-	unkeyed_end(&survey.unkeyed, !survey.risks && !load->failure);
+		inference.last.accepted_ms = INT64_MAX;
+	load->failure = recorded_keys_list(load->gate, &load->mem, &inference.declarations,
+					   &inference.declaration_count);
+	page.from_ms = inference.last.scanned_ms;
+	unkeyed_begin(&inference.unkeyed, load);
+	pages = load_visit_keys(load, &page, visit, &inference);
+	unkeyed_end(&inference.unkeyed, !inference.risks && !load->failure);
 	/* The next load must find the held writes again. */
-	surveyed_ms = MIN(load->now_ms, survey.unkeyed.oldest_ms) - OVERLAP_MS;
+	scanned_ms = MIN(load->now_ms, inference.unkeyed.oldest_ms) - OVERLAP_MS;
 	load->keys->credential_until_ms =
-		MAX(page.credential_until_ms, survey.last.credential_until_ms);
-	if (!survey.risks && (pages <= SHORT_SURVEY_PAGES || page.from_ms == surveyed_ms))
+		MAX(page.credential_until_ms, inference.last.credential_until_ms);
+	if (!inference.risks && (pages <= SHORT_SURVEY_PAGES || page.from_ms == scanned_ms))
 		return;
 	entry = load_add_entry(load, (struct definition_entry){0});
 	if (!entry)
 		return;
-	entry->flags |= survey.risks | survey.upstreams;
+	entry->flags |= inference.risks | inference.upstreams;
 	entry->checked = checked;
-	entry->surveyed_ms = surveyed_ms;
+	entry->scanned_ms = scanned_ms;
 	entry->credential_until_ms = load->keys->credential_until_ms;
-	if (survey.risks)
-		entry->accepted_ms = MAX(env_wall_ms(load->gate->env), survey.newest_risk_ms);
+	if (inference.risks)
+		entry->accepted_ms = MAX(env_wall_ms(load->gate->env), inference.newest_risk_ms);
 }

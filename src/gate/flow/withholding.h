@@ -2,8 +2,8 @@
  * Keeps a stored response from a request that has the write's account and credential, but may
  * still be another user's: it lacks a secret or a header that the write had.
  */
-#ifndef GATE_FLOW_CONCEALMENT_H
-#define GATE_FLOW_CONCEALMENT_H
+#ifndef GATE_FLOW_WITHHOLDING_H
+#define GATE_FLOW_WITHHOLDING_H
 
 #include "config/settings.h"
 #include "core/fingerprint/header_digests.h"
@@ -11,20 +11,20 @@
 
 struct vault;
 
-/* `asker` is a status query, or a request that differs from the write. In doubt, it is due. */
-bool concealment_is_due(const struct settings *settings, struct vault *vault,
-			const struct store_operation *write, const struct header_check *asker,
-			struct arena *mem);
+/* `asker` is a status query, or a request that differs from the write. In doubt, it applies. */
+bool withholding_applies(const struct settings *settings, struct vault *vault,
+			 const struct store_operation *write, const struct header_check *asker,
+			 struct arena *mem);
 
 /* Did the write have a secret that no status query can show, such as one in its path? */
-bool concealment_needs_request(const struct settings *settings,
+bool withholding_needs_request(const struct settings *settings,
 			       const struct store_operation *write);
 
 /* Would a repeat of the write's request get its response, instead of being sent? */
-bool concealment_is_replayable(const struct settings *settings, const struct store_operation *write,
+bool withholding_is_replayable(const struct settings *settings, const struct store_operation *write,
 			       const struct store_rule_view *view, int64_t now_ms);
 
 /* Removes the response, and what was copied from it. */
-void concealment_apply(struct store_operation *write);
+void withhold_response(struct store_operation *write);
 
 #endif

@@ -1,5 +1,5 @@
-/* Decides which stored responses a request may not see (see concealment.h). */
-#include "gate/flow/concealment.h"
+/* Decides which stored responses a request may not see (see withholding.h). */
+#include "gate/flow/withholding.h"
 
 #include "core/rules/mask.h"
 #include "core/rules/tool_call.h"
@@ -14,9 +14,9 @@
 static bool may_have_secret(struct vault *vault, const struct sender_rules *rules,
 			    const struct store_operation *write, struct arena *mem);
 
-bool concealment_is_due(const struct settings *settings, struct vault *vault,
-			const struct store_operation *write, const struct header_check *asker,
-			struct arena *mem)
+bool withholding_applies(const struct settings *settings, struct vault *vault,
+			 const struct store_operation *write, const struct header_check *asker,
+			 struct arena *mem)
 {
 	const struct header_sections stored = header_digests_split(write->header_digests);
 	const struct sender_rules rules = {settings, operation_action(settings, write),
@@ -32,7 +32,7 @@ bool concealment_is_due(const struct settings *settings, struct vault *vault,
 }
 
 /* Release 0.11.0 stored no trace of a signature, which may have been an anonymous write's login. */
-bool concealment_needs_request(const struct settings *settings, const struct store_operation *write)
+bool withholding_needs_request(const struct settings *settings, const struct store_operation *write)
 {
 	unsigned flags = header_digests_flags(write->header_digests);
 	struct masked_path room;
@@ -51,7 +51,7 @@ static bool has_client_key(const struct store_operation *write)
 	return !str_starts_with(write->token, STR(KEYLESS_KEY_PREFIX));
 }
 
-bool concealment_is_replayable(const struct settings *settings, const struct store_operation *write,
+bool withholding_is_replayable(const struct settings *settings, const struct store_operation *write,
 			       const struct store_rule_view *view, int64_t now_ms)
 {
 	if (!write->has_declared_key && !has_client_key(write))
@@ -68,7 +68,7 @@ bool concealment_is_replayable(const struct settings *settings, const struct sto
 	       view->unique_until_ms > now_ms;
 }
 
-void concealment_apply(struct store_operation *write)
+void withhold_response(struct store_operation *write)
 {
 	write->answer.headers = write->answer.body = STR("");
 	write->reference = write->resource = STR("");

@@ -1,10 +1,10 @@
 /*
- * The answer about an unknown write that the gateway will send (see promise.h).
+ * The answer about an unknown write that the gateway will send (see planned_send.h).
  *
  * A client that takes the upstream's error for the result makes the write another way, or hands it
  * to a person, and the gateway's own send then doubles it.
  */
-#include "gate/flow/declared/promise.h"
+#include "gate/flow/declared/planned_send.h"
 
 #include "gate/tap.h"
 
@@ -30,7 +30,7 @@ static struct next_facts facts_of(const struct request *request,
 				   .now_ms = env_wall_ms(request->loop->env)};
 }
 
-enum next_send promise_will_send(const struct request *request)
+enum next_send planned_send_of(const struct request *request)
 {
 	const struct store_operation *write = &request->command.operation;
 	struct next_facts facts = facts_of(request, write);
@@ -42,7 +42,7 @@ enum next_send promise_will_send(const struct request *request)
 	return next_action(&facts).send;
 }
 
-bool promise_hold_lasts(const struct request *request, const struct store_operation *write)
+bool call_write_holds_retry(const struct request *request, const struct store_operation *write)
 {
 	const struct next_facts facts = facts_of(request, write);
 
@@ -50,18 +50,18 @@ bool promise_hold_lasts(const struct request *request, const struct store_operat
 	       (next_can_probe(&facts) && !request_has_reconciled(request));
 }
 
-bool promise_is_made(const struct request *request)
+bool planned_send_exists(const struct request *request)
 {
 	return request->result.has_operation && request->result.state == STATE_UNKNOWN &&
-	       !request->must_settle && promise_will_send(request) == SEND_PLANNED;
+	       !request->must_settle && planned_send_of(request) == SEND_PLANNED;
 }
 
-bool promise_is_due(const struct request *request)
+bool planned_send_finishes(const struct request *request)
 {
-	return record_is_finishing(&request->command.operation) && promise_will_send(request);
+	return record_is_finishing(&request->command.operation) && planned_send_of(request);
 }
 
-struct next_action promise_next_action(const struct request *request, struct store_operation write)
+struct next_action request_next_action(const struct request *request, struct store_operation write)
 {
 	const struct next_facts facts = facts_of(request, &write);
 
@@ -83,10 +83,10 @@ static const char *lead_of_difference(const struct request *request)
 		.at;
 }
 
-static void promise_to_finish(struct request *request)
+static void explain_finish(struct request *request)
 {
 	struct problem_facts *problem = &request->result.problem;
-	const struct next_action next = promise_next_action(request, request->command.operation);
+	const struct next_action next = request_next_action(request, request->command.operation);
 	int64_t left_ms = MAX(next.send_from_ms - env_wall_ms(request->loop->env), 0);
 	char from[25], until[25];
 
@@ -112,7 +112,7 @@ static void promise_to_finish(struct request *request)
 }
 
 /* The sender keeps the upstream's 5xx status, which programs may test. */
-static void promise_to_dispatch(struct request *request)
+static void explain_dispatch(struct request *request)
 {
 	struct problem_facts *problem = &request->result.problem;
 	int status = request->command.operation.answer.status;
@@ -137,7 +137,7 @@ static bool replaces_error(const struct request *request)
 	       (request->role != AS_SENDER || request->policy.action->probe.get.len);
 }
 
-bool promise_add_to_answer(struct request *request)
+bool planned_send_explain(struct request *request)
 {
 	enum problem problem = request->result.problem.problem;
 	bool is_unknown = problem_is_unknown(problem);
@@ -145,10 +145,10 @@ bool promise_add_to_answer(struct request *request)
 	if (!request->result.has_operation || request->must_settle ||
 	    (!is_unknown && problem != PROBLEM_OPERATION_RUNNING))
 		return false;
-	if (promise_is_due(request))
-		promise_to_finish(request);
-	else if (is_unknown && promise_is_made(request) && replaces_error(request))
-		promise_to_dispatch(request);
+	if (planned_send_finishes(request))
+		explain_finish(request);
+	else if (is_unknown && planned_send_exists(request) && replaces_error(request))
+		explain_dispatch(request);
 	else
 		return false;
 	request->recovers_itself = true;
