@@ -106,7 +106,7 @@ static inline void on_finished(struct exchange *exchange, enum delivery delivery
 }
 
 static const struct exchange_events visit_events = {
-	on_collected, on_data, on_data_end, on_drained, on_gone, on_finished,
+	on_collected, on_data, on_data_end, on_drained, NULL, on_gone, on_finished,
 };
 
 static inline void on_service_begin(struct service *service, struct exchange *exchange)
