@@ -29,13 +29,13 @@ struct attach_client {
  * Sends the hello to the directory's gateway, and returns reply.status. With `may_start`, an idle
  * background gateway is replaced if it is older than this program or has other settings.
  */
-enum attach_status attach_connect(struct attach_client *attach);
+[[nodiscard]] enum attach_status attach_connect(struct attach_client *attach);
 
 /*
  * Stops the directory's background gateway once nothing uses it, and waits until it has closed the
  * store. Returns reply.status, which is ATTACH_OK also if none was running.
  */
-enum attach_status attach_stop(struct attach_client *attach);
+[[nodiscard]] enum attach_status attach_stop(struct attach_client *attach);
 
 /*
  * Whether `counterfoil serve` runs on `data`, which may be NULL. If so, the client never starts a

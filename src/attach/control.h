@@ -129,7 +129,8 @@ bool attach_is_same_url(struct str a, struct str b);
 struct sockaddr_un attach_socket_address(int directory_fd, const char *name);
 
 /* One message with `count` descriptors, at most ATTACH_PIPES. */
-bool attach_message_send(int fd, const void *bytes, size_t size, const int *files, size_t count);
+[[nodiscard]] bool attach_message_send(int fd, const void *bytes, size_t size, const int *files,
+				       size_t count);
 /*
  * Returns the length, or 0 if there is no message. A longer one is cut to `size`, and a shorter one
  * is filled with zeros. Missing descriptors are -1.
@@ -140,12 +141,13 @@ size_t attach_message_receive(int fd, void *out, size_t size, int *out_files, si
  * Sends the hello, and waits for the reply. `pipes` may be NULL. Returns the connection, which the
  * caller closes, or -1 if there is no reply.
  */
-int attach_call(const struct sockaddr_un *address, const struct attach_hello *hello,
-		const int *pipes, struct attach_reply *out);
+[[nodiscard]] int attach_call(const struct sockaddr_un *address, const struct attach_hello *hello,
+			      const int *pipes, struct attach_reply *out);
 /* Missing pipes are -1. The hello of another protocol reads as all zero. */
-bool attach_hello_receive(int fd, struct attach_hello *out, int out_pipes[ATTACH_PIPES]);
+[[nodiscard]] bool attach_hello_receive(int fd, struct attach_hello *out,
+					int out_pipes[ATTACH_PIPES]);
 /* Waits for it. False: there is none. */
-bool attach_reply_receive(int fd, int timeout_ms, struct attach_reply *out);
+[[nodiscard]] bool attach_reply_receive(int fd, int timeout_ms, struct attach_reply *out);
 void attach_pipes_close(const int pipes[ATTACH_PIPES]);
 
 /* The process at the other end of a Unix socket. If it is unknown, pid is 0 and uid is -1. */

@@ -43,8 +43,8 @@ struct attach_listener {
 /* Before gate_start(), because the workers use the hub. */
 void attach_listener_init(struct attach_listener *listener, struct gate *gate);
 /* 0, or FAIL_IO with `why`. Sessions use the listener until the process exits. */
-int attach_listener_start(struct attach_listener *listener, struct admin *admin,
-			  const char *version, char *why, size_t why_size);
+[[nodiscard]] int attach_listener_start(struct attach_listener *listener, struct admin *admin,
+					const char *version, char *why, size_t why_size);
 /* After a successful start, and before gate_close(). */
 void attach_listener_stop(struct attach_listener *listener);
 

@@ -14,6 +14,6 @@ bool attach_remembers_old_file(const char *data, char out[PATH_MAX]);
  * Writes ATTACH_FILE, which is open as `fd`. `data` is the directory's real path. The config and
  * upstream are those of `named`, and stay as they are if that is NULL. False: see errno.
  */
-bool attach_remember(int fd, const char *data, const struct attach_hello *named);
+[[nodiscard]] bool attach_remember(int fd, const char *data, const struct attach_hello *named);
 
 #endif

@@ -8,8 +8,10 @@
  * Sets guest->project, which stays NULL if the settings of `serve` apply as they are. Takes the
  * extension, which is a run's or NULL. False: the reply says why not.
  */
-bool attach_settings_open(struct attach_listener *listener, struct attach_guest *guest,
-			  struct project_extension *extension, struct attach_reply *reply);
+[[nodiscard]] bool attach_settings_open(struct attach_listener *listener,
+					struct attach_guest *guest,
+					struct project_extension *extension,
+					struct attach_reply *reply);
 
 /* Records the options of an admitted command, for operators' commands. */
 void attach_settings_remember(const struct attach_listener *listener,

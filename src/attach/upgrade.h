@@ -18,7 +18,7 @@ struct upgrade {
 };
 
 /* True: attach->reply is final. False: no gateway answers, or it is stopping, so try again. */
-bool upgrade_try_attach(struct upgrade *upgrade);
+[[nodiscard]] bool upgrade_try_attach(struct upgrade *upgrade);
 
 /* Asks the gateway to stop if it is idle; `out` may say why not. False: it never will. */
 bool upgrade_ask_to_stop(struct upgrade *upgrade, struct attach_reply *out);

@@ -20,7 +20,8 @@ EVP_PKEY *signature_rsa_key(struct str modulus, struct str exponent);
 EVP_PKEY *signature_ec_key(const char *curve, struct str x, struct str y);
 
 /* The key must be of the algorithm's type. The signature may have any length. */
-bool signature_verify(const struct jwks_key *key, const struct jwks_algorithm *algorithm,
-		      struct str input, struct str signature);
+[[nodiscard]] bool signature_verify(const struct jwks_key *key,
+				    const struct jwks_algorithm *algorithm, struct str input,
+				    struct str signature);
 
 #endif

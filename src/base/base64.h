@@ -18,7 +18,7 @@ enum base64_variant {
 };
 
 /* Decode padded base64 to at most `size` bytes. False: malformed or too long. */
-bool base64_read(struct str text, uint8_t *out, size_t size, size_t *out_len);
+[[nodiscard]] bool base64_read(struct str text, uint8_t *out, size_t size, size_t *out_len);
 
 /* Decode into `mem`. {NULL, 0}: malformed, or out of memory. */
 struct str base64_decode(struct str text, enum base64_variant variant, struct arena *mem);

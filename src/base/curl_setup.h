@@ -19,6 +19,6 @@ struct curl_setup {
 };
 
 /* Configure `easy`; libcurl copies the strings. False: out of memory, do not use the handle. */
-bool curl_setup_apply(CURL *easy, const struct curl_setup *setup);
+[[nodiscard]] bool curl_setup_apply(CURL *easy, const struct curl_setup *setup);
 
 #endif

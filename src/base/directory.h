@@ -6,8 +6,8 @@
  * Creates a private directory, unless `path` exists, and syncs its parent. Syncing a file does not
  * make the names above it durable. 0, or -1 with errno.
  */
-int directory_create(const char *path);
+[[nodiscard]] int directory_create(const char *path);
 /* The same inside a data directory (see file_owner.h). */
-int directory_create_for_owner(const char *path);
+[[nodiscard]] int directory_create_for_owner(const char *path);
 
 #endif

@@ -57,7 +57,7 @@ bool fair_admits(struct fair_usage usage, size_t held, size_t amount);
 void fair_init(struct fair_pool *pool, size_t limit, size_t reserve);
 
 /* Adds a ticket that holds nothing. False: out of memory. */
-bool fair_join(struct fair_pool *pool, struct fair_ticket *ticket, uint64_t account);
+[[nodiscard]] bool fair_join(struct fair_pool *pool, struct fair_ticket *ticket, uint64_t account);
 
 /* Dequeues the ticket and returns what it holds. Safe on a zeroed ticket, or a second time. */
 void fair_leave(struct fair_pool *pool, struct fair_ticket *ticket);
@@ -70,8 +70,8 @@ bool fair_may_take(const struct fair_pool *pool, const struct fair_ticket *ticke
  *
  * True: the ticket has joined and holds one unit.
  */
-bool fair_connect(struct fair_pool *pool, struct fair_ticket *ticket, uint64_t account,
-		  size_t limit);
+[[nodiscard]] bool fair_connect(struct fair_pool *pool, struct fair_ticket *ticket,
+				uint64_t account, size_t limit);
 
 /* Sets what the ticket holds, without checking the limit. */
 void fair_hold(struct fair_pool *pool, struct fair_ticket *ticket, size_t amount);

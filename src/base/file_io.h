@@ -11,9 +11,9 @@
  *   FAIL_IO      see errno; not logged
  *   FAIL_MEMORY
  */
-int file_read_all(int fd, struct buf *out);
+[[nodiscard]] int file_read_all(int fd, struct buf *out);
 
 /* False: see errno. */
-bool file_write_all(int fd, struct str bytes);
+[[nodiscard]] bool file_write_all(int fd, struct str bytes);
 
 #endif

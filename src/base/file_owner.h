@@ -11,13 +11,13 @@
 #include <fcntl.h>
 
 /* openat(). A file that root creates gets its directory's owner; an existing file is unchanged. */
-int file_owner_open(int directory, const char *path, int flags, mode_t mode);
+[[nodiscard]] int file_owner_open(int directory, const char *path, int flags, mode_t mode);
 
 /* mkdirat() with mode 0700, likewise. */
-int file_owner_mkdir(int directory, const char *path);
+[[nodiscard]] int file_owner_mkdir(int directory, const char *path);
 
 /* If this is root in another user's directory, becomes that user permanently. 0, or -1 and errno.
  */
-int file_owner_become(int directory);
+[[nodiscard]] int file_owner_become(int directory);
 
 #endif

@@ -63,13 +63,13 @@ void memory_set_related(struct arena *mem, size_t bytes);
 bool memory_set_mode(struct arena *mem, enum memory_mode mode);
 
 /* Charges memory outside the arena. A reservation can be refused, an addition cannot. */
-bool memory_reserve(struct arena *mem, size_t bytes);
+[[nodiscard]] bool memory_reserve(struct arena *mem, size_t bytes);
 void memory_add(struct arena *mem, size_t bytes);
 void memory_return(struct arena *mem, size_t bytes);
 size_t memory_charged(const struct arena *mem);
 
 /* Reserves `bytes` for a response that needs at most `rest` to finish. False: try again later. */
-bool memory_reserve_response(struct arena *mem, size_t bytes, size_t rest);
+[[nodiscard]] bool memory_reserve_response(struct arena *mem, size_t bytes, size_t rest);
 
 /* Whether even the reserve for quiet accounts is running out. */
 bool memory_is_scarce(const struct arena *mem);

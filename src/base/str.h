@@ -174,10 +174,10 @@ static inline uint64_t bytes_to_u64(const uint8_t *bytes)
 }
 
 /* 0–15, or -1 when `c` is no hexadecimal digit. */
-int hex_digit(char c);
+[[nodiscard]] int hex_digit(char c);
 
 /* Read exactly `size` bytes from 2 * size hexadecimal digits, in constant time. */
-bool hex_read(struct str text, uint8_t *out, size_t size);
+[[nodiscard]] bool hex_read(struct str text, uint8_t *out, size_t size);
 
 /* Write 2 * len lower-case hexadecimal digits to `out`, no NUL. */
 void hex_write(const uint8_t *bytes, size_t len, char *out);

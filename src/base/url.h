@@ -25,9 +25,10 @@ enum url_flag {
 };
 
 /* False if it is invalid, or `mem` is full. The parts are in `mem`. */
-bool url_read(struct str text, unsigned flags, struct arena *mem, struct url *out);
+[[nodiscard]] bool url_read(struct str text, unsigned flags, struct arena *mem, struct url *out);
 
 /* The same for a reference, which may be relative to `base` (RFC 3986, section 5). */
-bool url_resolve(struct str base, struct str reference, struct arena *mem, struct url *out);
+[[nodiscard]] bool url_resolve(struct str base, struct str reference, struct arena *mem,
+			       struct url *out);
 
 #endif

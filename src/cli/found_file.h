@@ -29,6 +29,6 @@ bool found_data_is_foreign(const char *data);
  * directory named the file. EXIT_DONE, or EXIT_USAGE after a message. Load it as FILE_FOUND all the
  * same, because it can change in between.
  */
-int found_file_confirm(const char *file, const char *data, bool is_remembered);
+[[nodiscard]] int found_file_confirm(const char *file, const char *data, bool is_remembered);
 
 #endif

@@ -426,7 +426,7 @@ int local_gateway_ask(struct attach_client *attach, const char *config)
 	if (attach_connect(attach) != ATTACH_OK && was_running && !local_is_running(attach->data)) {
 		if (confirm_file(attach) != EXIT_DONE)
 			return EXIT_USAGE;
-		attach_connect(attach);
+		(void)attach_connect(attach); /* its reply has the status */
 	}
 	if (attach->reply.status == ATTACH_OK)
 		close(attach->fd);

@@ -63,16 +63,16 @@ bool local_has_no_store(const char *data);
 /* The functions below return an exit status, after printing any error. */
 
 /* Creates a private data directory and its parents. */
-int local_make_directory(const char *data);
+[[nodiscard]] int local_make_directory(const char *data);
 
 /*
  * Sends an operator's hello. If the directory had a background gateway, it is restarted with its
  * last file, or with the command's `config`, which may be NULL, if that one is gone.
  */
-int local_gateway_ask(struct attach_client *attach, const char *config);
+[[nodiscard]] int local_gateway_ask(struct attach_client *attach, const char *config);
 
 /* Restarts the directory's background gateway, if it had one. */
-int local_gateway_resume(const char *data, const char *config);
+[[nodiscard]] int local_gateway_resume(const char *data, const char *config);
 /* The directory whose background gateway that call reached, or NULL. */
 const char *local_gateway_resumed(void);
 

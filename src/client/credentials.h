@@ -20,10 +20,12 @@ struct url_credentials {
 };
 
 /* Separate a URL from the credentials in its query. 0 or FAIL_MEMORY. */
-int credentials_split_url(struct str url, struct arena *mem, struct url_credentials *out);
+[[nodiscard]] int credentials_split_url(struct str url, struct arena *mem,
+					struct url_credentials *out);
 
 /* The same as in release 0.4.0, which also redacted a hardware pin such as pin=17. */
-int credentials_split_url_formerly(struct str url, struct arena *mem, struct url_credentials *out);
+[[nodiscard]] int credentials_split_url_formerly(struct str url, struct arena *mem,
+						 struct url_credentials *out);
 
 /*
  * The part of a URL's `query` that the mark of its journal entry covers. A secret that an older

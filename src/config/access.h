@@ -18,8 +18,8 @@ const struct node *credential_owner(const struct settings *settings, const struc
 				    size_t index);
 
 /* While loading. Invalid input is reported. 0 or FAIL_MEMORY. */
-int read_accounts(struct reading *reading, const struct setting *setting,
-		  struct account_list *member, const struct node *node);
+[[nodiscard]] int read_accounts(struct reading *reading, const struct setting *setting,
+				struct account_list *member, const struct node *node);
 void check_access_lists(struct reading *reading);
 
 #endif

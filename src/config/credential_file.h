@@ -21,7 +21,8 @@ const char *credential_file_read(const struct settings_credential *credential,
 				 char room[CREDENTIAL_FILE_MAX], struct str *out_value);
 
 /* While loading an upstream: derives credential->secret, and tries the file. 0 or FAIL_MEMORY. */
-int check_credential_file(struct reading *reading, struct settings_credential *credential,
-			  const struct node *map);
+[[nodiscard]] int check_credential_file(struct reading *reading,
+					struct settings_credential *credential,
+					const struct node *map);
 
 #endif

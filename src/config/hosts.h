@@ -16,10 +16,10 @@ struct host {
 };
 
 /* Reads NAME, NAME:PORT, an IPv4 or IPv6 address, or [IPv6]:PORT. False: it is none of these. */
-bool host_read(struct str text, struct host *out);
+[[nodiscard]] bool host_read(struct str text, struct host *out);
 
 /* The same, but it may also be a URL without a path. */
-bool host_read_origin(struct str text, struct host *out);
+[[nodiscard]] bool host_read_origin(struct str text, struct host *out);
 
 /* The host and port of a URL. */
 struct host host_of_url(const struct settings_url *url);
@@ -91,7 +91,7 @@ bool settings_intercepts(const struct settings *settings, const struct host *hos
 bool settings_tunnels(const struct settings *settings, const struct host *host);
 
 /* An entry of proxy.tunnel is a host, whose name may start with "*." to cover its subdomains. */
-bool tunnel_entry_read(struct str text, struct host *out);
+[[nodiscard]] bool tunnel_entry_read(struct str text, struct host *out);
 bool tunnel_entry_covers(const struct host *entry, const struct host *host);
 
 /* The upstream whose rules a tunnel to this host would bypass; or NULL. */
@@ -113,10 +113,10 @@ void check_hosts(struct reading *reading);
  * Appends an upstream for each URL to freshly loaded settings. It is named like its URL, which no
  * declared upstream can be. 0, FAIL_MEMORY.
  */
-int settings_add_implicit_upstreams(struct settings *settings, const struct str *urls,
-				    size_t count);
+[[nodiscard]] int settings_add_implicit_upstreams(struct settings *settings, const struct str *urls,
+						  size_t count);
 
 /* upstreams_inherit() for the upstreams from index `first` on. */
-int upstreams_inherit_from(struct reading *reading, size_t first);
+[[nodiscard]] int upstreams_inherit_from(struct reading *reading, size_t first);
 
 #endif

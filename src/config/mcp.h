@@ -9,7 +9,7 @@
 
 enum { SETTINGS_NAME_DIGEST_BYTES = 8 }; /* in hexadecimal, the name of a server without --name */
 
-enum settings_annotations { SETTINGS_ANNOTATIONS_TRUST, SETTINGS_ANNOTATIONS_IGNORE };
+enum settings_annotations : int { SETTINGS_ANNOTATIONS_TRUST, SETTINGS_ANNOTATIONS_IGNORE };
 
 struct settings_variable {
 	struct str name, value;
@@ -34,14 +34,14 @@ struct settings_mcp_server {
 	struct str profile;	      /* as for its wrapper's --profile; or empty */
 	struct account_list accounts; /* a remote server's upstream has a list too */
 	struct text_list read;	      /* globs */
-	int annotations;	      /* enum settings_annotations */
-	int64_t timeout_ms;	      /* its own, or that of `mcp` */
+	enum settings_annotations annotations;
+	int64_t timeout_ms; /* its own, or that of `mcp` */
 };
 
 bool settings_is_server_name(struct str name);
 
 /* While loading: puts an entry for each server after the upstreams. 0, FAIL_MEMORY. */
-int append_mcp_upstreams(struct settings *settings);
+[[nodiscard]] int append_mcp_upstreams(struct settings *settings);
 
 /* These return NULL if there is none. */
 const struct settings_mcp_server *settings_mcp_server(const struct settings *settings,
@@ -82,7 +82,7 @@ static inline bool settings_is_approve_action(struct str name)
  * The dispatcher serves only the servers in the settings. This adds to freshly loaded settings the
  * implicit servers of `old`, and `name` unless it is empty. 0, FAIL_MEMORY.
  */
-int settings_add_implicit_servers(struct settings *settings, const struct settings *old,
-				  struct str name);
+[[nodiscard]] int settings_add_implicit_servers(struct settings *settings,
+						const struct settings *old, struct str name);
 
 #endif

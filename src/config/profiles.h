@@ -64,7 +64,8 @@ void profile_suggest(struct str name, char *out, size_t size);
  *   SETTINGS_WRONG  a profile is unknown, unreadable or malformed: reported
  *   FAIL_MEMORY
  */
-int profiles_apply(struct node *root, bool may_read_files, struct surroundings *surroundings,
-		   struct arena *mem, struct settings_report *report);
+[[nodiscard]] int profiles_apply(struct node *root, bool may_read_files,
+				 struct surroundings *surroundings, struct arena *mem,
+				 struct settings_report *report);
 
 #endif

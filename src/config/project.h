@@ -31,7 +31,8 @@ bool settings_stored_without_file(struct str stored);
 struct str settings_stored_host(struct str stored);
 
 /* Sets each upstream's qualified_name and rules, once all are added. 0, FAIL_MEMORY. */
-int settings_qualify(struct settings *settings, int64_t project, bool stores_plain_names);
+[[nodiscard]] int settings_qualify(struct settings *settings, int64_t project,
+				   bool stores_plain_names);
 
 /* What an operation stores for the upstream or MCP server of this name. NULL without memory. */
 struct str settings_stored_name(const struct settings *settings, struct str name,

@@ -9,13 +9,13 @@
 
 enum { ATTACH_SOURCES_MAX = 96, ATTACH_SOURCE_NAME_SIZE = 63 };
 
-enum attach_source_kind { SOURCE_DESTINATION, SOURCE_SECRET, SOURCE_ENTRY };
+enum attach_source_kind : uint8_t { SOURCE_DESTINATION, SOURCE_SECRET, SOURCE_ENTRY };
 
 struct attach_sources {
 	uint64_t count;
 	struct attach_source {
 		uint64_t digest;
-		uint8_t kind; /* enum attach_source_kind */
+		enum attach_source_kind kind;
 		char name[ATTACH_SOURCE_NAME_SIZE];
 	} items[ATTACH_SOURCES_MAX];
 };

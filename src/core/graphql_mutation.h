@@ -33,16 +33,16 @@ const struct json_value *graphql_document_of(const struct json_value *request);
  *   GRAPHQL_UNREADABLE  no document, a malformed or oversized one, or a member such as a document
  * ID that could make the server run another
  */
-int graphql_list_mutations(const struct json_value *request, struct arena *mem,
-			   struct graphql_mutation **out_first);
+[[nodiscard]] int graphql_list_mutations(const struct json_value *request, struct arena *mem,
+					 struct graphql_mutation **out_first);
 
 /*
  * The only mutation of a request, with variables and their defaults substituted into its arguments.
  * Enum values become strings. GRAPHQL_UNREADABLE also if there is none, there are several, the
  * request selects another operation or an argument is ambiguous.
  */
-int graphql_find_mutation(const struct json_value *request, struct arena *mem,
-			  struct graphql_mutation *out_mutation);
+[[nodiscard]] int graphql_find_mutation(const struct json_value *request, struct arena *mem,
+					struct graphql_mutation *out_mutation);
 
 /* The name of the variable that is the whole value of this argument; empty if there is none. */
 struct str graphql_argument_variable(const struct graphql_mutation *mutation, struct str argument);

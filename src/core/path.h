@@ -21,15 +21,15 @@ struct fingerprint_error {
  * 0 and *out_path (in `mem`); FINGERPRINT_REFUSED (no slash at its start, dot segments also
  * behind %2F and %5C, control bytes, NUL, blanks, \ ? #, broken escapes); FAIL_MEMORY.
  */
-int path_normalise(struct str path, struct arena *mem, struct str *out_path,
-		   struct fingerprint_error *out_error);
+[[nodiscard]] int path_normalise(struct str path, struct arena *mem, struct str *out_path,
+				 struct fingerprint_error *out_error);
 
 /*
  * The same for a path that matches no action. It may have escaped control bytes other than NUL, as
  * the name of a stored object can.
  */
-int path_normalise_unrouted(struct str path, struct arena *mem, struct str *out_path,
-			    struct fingerprint_error *out_error);
+[[nodiscard]] int path_normalise_unrouted(struct str path, struct arena *mem, struct str *out_path,
+					  struct fingerprint_error *out_error);
 
 /* The last segment that is not empty; or an empty text. */
 struct str path_last_segment(struct str path);

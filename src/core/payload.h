@@ -49,25 +49,26 @@ void payload_read(struct payload *payload, struct arena *mem);
  * The text of a field in the arguments, the body or the query. Different values in several of these
  * are joined. 0; PAYLOAD_ABSENT, also for null and ""; FAIL_MEMORY.
  */
-int payload_field(const struct payload *payload, struct str pointer, struct arena *mem,
-		  struct str *out_text);
+[[nodiscard]] int payload_field(const struct payload *payload, struct str pointer,
+				struct arena *mem, struct str *out_text);
 
 /*
  * Could servers read different values for the field? 0; PAYLOAD_CONFLICT: its values in the body
  * and the query differ; PAYLOAD_REPEATED: it has several in one of them, without []; FAIL_MEMORY.
  */
-int payload_check_field(const struct payload *payload, struct str pointer, bool is_list,
-			struct arena *mem);
+[[nodiscard]] int payload_check_field(const struct payload *payload, struct str pointer,
+				      bool is_list, struct arena *mem);
 
 /* The `id` of its only JSON-RPC call, as it is written in `body`; or empty. */
 struct str payload_rpc_id(const struct payload *payload);
 
 /* A string as it is, and another value in canonical form. `value` may be NULL. Returns likewise. */
-int payload_value_text(const struct payload *payload, const struct json_value *value,
-		       struct arena *mem, struct str *out_text);
+[[nodiscard]] int payload_value_text(const struct payload *payload, const struct json_value *value,
+				     struct arena *mem, struct str *out_text);
 
 /* Appends a whole number's digits, or else the canonical form. 0, or a failure. */
-int payload_write_value(const struct json_value *value, struct arena *mem, struct buf *out);
+[[nodiscard]] int payload_write_value(const struct json_value *value, struct arena *mem,
+				      struct buf *out);
 
 /* The JSON pointer for a field such as `id`, `order[id]` or `/order/id`. NULL without memory. */
 struct str payload_pointer(struct str name, struct arena *mem);

@@ -22,8 +22,8 @@ struct redirect_target {
 };
 
 /* Resolves `location` against a request's `target` (RFC 3986 § 5.2), in `mem`. 0; FAIL_MEMORY. */
-int redirect_resolve(struct str location, struct str target, struct arena *mem,
-		     struct redirect_target *out_next);
+[[nodiscard]] int redirect_resolve(struct str location, struct str target, struct arena *mem,
+				   struct redirect_target *out_next);
 
 /* `target` without the upstream's `base` path, if it is below that. */
 struct str redirect_without_base(struct str target, struct str base, struct arena *mem);

@@ -21,11 +21,13 @@ bool operations_is_graphql(const struct settings_upstream *upstream,
  * Like operations_read(), but a multipart body has fields too. In: payload->body as it came, and
  * payload->json if that is parsed already. 0, FAIL_MEMORY.
  */
-int operations_read_fields(const struct policy *policy, const struct http_request *head,
-			   struct arena *mem, struct payload *payload);
+[[nodiscard]] int operations_read_fields(const struct policy *policy,
+					 const struct http_request *head, struct arena *mem,
+					 struct payload *payload);
 
 /* That step alone, after payload_read(). It ignores other media types. 0, FAIL_MEMORY. */
-int operations_read_multipart(struct str content_type, struct arena *mem, struct payload *payload);
+[[nodiscard]] int operations_read_multipart(struct str content_type, struct arena *mem,
+					    struct payload *payload);
 
 /* Like mutations_route(), for the actions that have an `operation`. */
 enum problem operations_route(const struct settings *settings, const struct routed_request *routed,

@@ -60,11 +60,11 @@ enum { PROJECT_WHY_SIZE = 1024, PROJECT_CONFLICT = 2 };
  *   PROJECT_CONFLICT  `why` names a setting that the whole process shares
  *   < 0               `why` says what failed
  */
-int project_open(struct gate *gate, const struct project_source *source,
-		 struct project **out_project, char why[PROJECT_WHY_SIZE]);
+[[nodiscard]] int project_open(struct gate *gate, const struct project_source *source,
+			       struct project **out_project, char why[PROJECT_WHY_SIZE]);
 
 /* Control thread. Like project_open(); a failure keeps the old settings. */
-int project_reload(struct project *project, char why[PROJECT_WHY_SIZE]);
+[[nodiscard]] int project_reload(struct project *project, char why[PROJECT_WHY_SIZE]);
 
 /* Control thread. Reloads every project that has a file. Failures are logged. */
 void projects_reload(struct gate *gate);

@@ -10,7 +10,7 @@ void memory_limit_apply(struct gate *gate);
 
 /* Raises the open file limit as far as allowed. FAIL_IO with `why`: it leaves no room for clients.
  */
-int file_limit_apply(struct gate *gate, char *why, size_t why_size);
+[[nodiscard]] int file_limit_apply(struct gate *gate, char *why, size_t why_size);
 
 enum { POOL_OTHER_FILES = 64 }; /* descriptors that are not connections */
 

@@ -102,7 +102,7 @@ enum report_kind {
 	REPORT_KINDS,
 };
 
-enum report_detail {
+enum report_detail : int64_t {
 	/* Whether the gateway sends a write by itself. They are even, unlike report_item.action. */
 	DETAIL_RETRY_IS_SENT = -10, /* it does not, but `hold` lets a retry pass */
 	DETAIL_MAY_FINISH = -8,	    /* it has `finish`, and its first attempt has not been judged */
@@ -130,7 +130,7 @@ struct report_place {
 };
 
 /* What an item's note quotes from a request or response. A stored report leaves that out. */
-enum report_quote {
+enum report_quote : uint8_t {
 	QUOTE_NONE,
 	QUOTE_KEY,   /* a business key, before quote_edge */
 	QUOTE_ERROR, /* an upstream's error, from quote_edge on */
@@ -140,8 +140,8 @@ struct report_item {
 	enum report_kind kind;
 	uint8_t has_probe_reason : 1; /* as its note */
 	uint8_t lacks_probe : 1;      /* and waits for an operator; set by the review */
-	uint8_t quote;		      /* enum report_quote */
-	uint16_t quote_edge;	      /* an offset in `note` */
+	enum report_quote quote;
+	uint16_t quote_edge; /* an offset in `note` */
 	uint64_t count;
 	struct operation_id id; /* the newest; zero for a kind without operations */
 	union {
@@ -151,8 +151,8 @@ struct report_item {
 		int64_t hold_end_ms;  /* of DETAIL_RETRY_IS_SENT */
 	};
 	union {
-		int64_t action; /* from REPORT_REPLAYED on: an odd digest of its name */
-		int64_t detail; /* of an open or unsent write: enum report_detail */
+		int64_t action;		   /* from REPORT_REPLAYED on: an odd digest of its name */
+		enum report_detail detail; /* of an open or unsent write */
 	};
 	union {
 		char program[REPORT_NAME_SIZE]; /* of a direct connection; or empty */

@@ -32,11 +32,12 @@ void search_key_add(const struct vault *vault, const struct action *action,
 		    struct key_terms *to);
 
 /* Appends to the claim's terms, in `mem`. 0, FAIL_MEMORY. */
-int search_terms_add(struct store_claim *claim, const int64_t *terms, size_t count,
-		     struct arena *mem);
+[[nodiscard]] int search_terms_add(struct store_claim *claim, const int64_t *terms, size_t count,
+				   struct arena *mem);
 
 /* Adds the terms of the searchable fields. `command` may be NULL. 0, FAIL_MEMORY. */
-int search_terms_of(const struct vault *vault, const struct action *action,
-		    const struct json_value *command, struct arena *mem, struct store_claim *claim);
+[[nodiscard]] int search_terms_of(const struct vault *vault, const struct action *action,
+				  const struct json_value *command, struct arena *mem,
+				  struct store_claim *claim);
 
 #endif

@@ -11,7 +11,8 @@
 const char *task_id_fault(struct str id);
 
 /* Sets exchange->job by the headers that it has. False: reject it with `out_refusal`. */
-bool task_headers_read_each(struct exchange *exchange, struct problem_facts *out_refusal);
+[[nodiscard]] bool task_headers_read_each(struct exchange *exchange,
+					  struct problem_facts *out_refusal);
 
 /* Does it have only the label, as the requests of the gateway's own clients do? */
 bool task_headers_are_label(const struct http_field *fields, size_t count);

@@ -20,8 +20,8 @@ bool inflater_reads(struct str coding);
 struct inflater *inflater_new(void);
 
 /* Consumes the start of `input`. *len is the room at `out`, and then the number of bytes there. */
-enum inflater_result inflater_run(struct inflater *inflater, struct str *input, char *out,
-				  size_t *len);
+[[nodiscard]] enum inflater_result inflater_run(struct inflater *inflater, struct str *input,
+						char *out, size_t *len);
 
 /* Safe on NULL. */
 void inflater_free(struct inflater *inflater);

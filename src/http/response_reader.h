@@ -43,8 +43,9 @@ enum response_step {
 };
 
 /* Consume one line, or at most `max` bytes of body data, from the front of *input. */
-enum response_step response_reader_step(struct response_reader *reader, struct http_answer *head,
-					struct str *input, size_t max, struct str *out_data);
+[[nodiscard]] enum response_step response_reader_step(struct response_reader *reader,
+						      struct http_answer *head, struct str *input,
+						      size_t max, struct str *out_data);
 
 /* After RESPONSE_STEP_INVALID: was the size or the number of the headers the reason? */
 bool response_head_is_too_large(const struct response_reader *reader,

@@ -17,7 +17,7 @@
 const char *activation_take(const char **data, const char **admin, const char **proxy);
 
 /* The inherited socket bound to this address, or -1. The caller must not close it. */
-int activation_socket(const struct sockaddr *address);
+[[nodiscard]] int activation_socket(const struct sockaddr *address);
 
 /* Tells the manager at NOTIFY_SOCKET, if any, that the listeners are served (sd_notify(3)). */
 void activation_notify_ready(void);

@@ -15,7 +15,7 @@ struct addresses {
 };
 
 /* False: it is invalid. An empty text is an empty list. A valid one fits ADDRESSES_TEXT_SIZE. */
-bool addresses_read(struct str text, struct addresses *out);
+[[nodiscard]] bool addresses_read(struct str text, struct addresses *out);
 
 /* 0 for NULL or an empty list. */
 uint64_t addresses_digest(const char *text);

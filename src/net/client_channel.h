@@ -49,14 +49,16 @@ enum {
 };
 
 /* 0, FAIL_MEMORY, or FAIL_IO for a malformed URL. Settings are copied. */
-int dialer_new(struct loop *loop, const struct dialer_settings *settings, struct dialer **out);
+[[nodiscard]] int dialer_new(struct loop *loop, const struct dialer_settings *settings,
+			     struct dialer **out);
 /* Its channels must be closed. Safe on NULL. */
 void dialer_free(struct dialer *dialer);
 /* The host, and the port unless it is the scheme's default. */
 struct str dialer_authority(const struct dialer *dialer);
 
 /* Sets files aside for the next channel_open(), given the pool's counts. False: try again later. */
-bool dialer_reserve(struct dialer *dialer, size_t connection_count, size_t opening_count);
+[[nodiscard]] bool dialer_reserve(struct dialer *dialer, size_t connection_count,
+				  size_t opening_count);
 
 /*
  * Start connecting. NULL: out of memory. Unless `addresses` is NULL or empty, it replaces DNS and
@@ -69,12 +71,12 @@ void channel_close(struct channel *channel);
 
 /* Ask for `ready` events for as long as a direction can make progress. */
 void channel_watch(struct channel *channel, bool wants_read, bool wants_write);
-ssize_t channel_read(struct channel *channel, char *out, size_t max);
+[[nodiscard]] ssize_t channel_read(struct channel *channel, char *out, size_t max);
 /*
  * Write a prefix of `first` followed by `second`, which are not both empty. After CHANNEL_AGAIN,
  * the next write must offer the same bytes at the same address.
  */
-ssize_t channel_write(struct channel *channel, struct str first, struct str second);
+[[nodiscard]] ssize_t channel_write(struct channel *channel, struct str first, struct str second);
 
 /* Tell the peer that nothing more will be written. Reading goes on. */
 void channel_end_output(struct channel *channel);

@@ -74,7 +74,7 @@ struct channel {
 };
 
 /* Start connecting; channel_connected() or channel_fail() follows. False: out of memory. */
-bool connect_start(struct channel *channel, const char *addresses);
+[[nodiscard]] bool connect_start(struct channel *channel, const char *addresses);
 /* Free what libcurl holds for the channel. */
 void connect_end(struct channel *channel);
 /* Safe on NULL. */
@@ -86,14 +86,16 @@ void channel_connected(struct channel *channel, int socket);
 void channel_fail(struct channel *channel, struct channel_failure failure);
 void channel_set_error(struct channel *channel, const char *what, const char *cause);
 /* Read and write below TLS. */
-ssize_t channel_read_socket(struct channel *channel, char *out, size_t max);
-ssize_t channel_write_socket(struct channel *channel, struct str first, struct str second);
+[[nodiscard]] ssize_t channel_read_socket(struct channel *channel, char *out, size_t max);
+[[nodiscard]] ssize_t channel_write_socket(struct channel *channel, struct str first,
+					   struct str second);
 
 /* Both return why they failed. The handshake sets `is_open` when it is complete. */
 struct channel_failure client_tls_start(struct channel *channel);
 struct channel_failure client_tls_handshake(struct channel *channel);
-ssize_t client_tls_read(struct channel *channel, char *out, size_t max);
-ssize_t client_tls_write(struct channel *channel, struct str first, struct str second);
+[[nodiscard]] ssize_t client_tls_read(struct channel *channel, char *out, size_t max);
+[[nodiscard]] ssize_t client_tls_write(struct channel *channel, struct str first,
+				       struct str second);
 bool client_tls_has_input(const struct channel *channel);
 void client_tls_end_output(struct channel *channel);
 void client_tls_close(struct channel *channel);

@@ -27,12 +27,12 @@ size_t files_share(unsigned divisor, size_t max);
 bool files_admit(int fd);
 
 /* Moves a client's descriptor to a number that it may keep. -1: there is none, and it is closed. */
-int files_admit_moved(int fd);
+[[nodiscard]] int files_admit_moved(int fd);
 
 /*
  * Opens a placeholder, to be closed just before an upstream's socket takes its number. -1: none is
  * free. The first connection of a pool may go further, so that slow upstreams starve no other one.
  */
-int files_reserve(bool is_first);
+[[nodiscard]] int files_reserve(bool is_first);
 
 #endif

@@ -17,8 +17,8 @@ struct process {
 };
 
 /* False: out of resources. A program that cannot be executed exits with 127, and says why. */
-bool process_start(struct process *process, char **words, char **variables, const char *directory,
-		   struct str input);
+[[nodiscard]] bool process_start(struct process *process, char **words, char **variables,
+				 const char *directory, struct str input);
 
 /* Appends new output without blocking. True: it has exited, and its group has been killed. */
 bool process_poll(struct process *process, struct buf *output);

@@ -50,7 +50,8 @@ struct definition_index {
 	(sizeof(int64_t) + DEFINITION_ENTRIES_MAX * sizeof(struct definition_entry))
 
 /* Empty text is an empty index. 0; FAIL_STORE if it is malformed; FAIL_MEMORY. */
-int definition_index_read(struct str text, struct arena *mem, struct definition_index *out);
+[[nodiscard]] int definition_index_read(struct str text, struct arena *mem,
+					struct definition_index *out);
 
 /* Both are in `mem`; `at` is NULL without memory. */
 struct str definition_index_text(const struct definition_index *index, struct arena *mem);

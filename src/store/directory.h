@@ -13,7 +13,7 @@ bool store_is_another_users(const char *path);
  * Create the directory if needed and lock it. 0; FAIL_CONFIG and `why`. In either case the caller
  * closes *out_fd if it is not negative.
  */
-int store_lock_directory(const char *path, int *out_fd, char *why, size_t why_size);
+[[nodiscard]] int store_lock_directory(const char *path, int *out_fd, char *why, size_t why_size);
 
 /* Warns that the store is new, because a retry of an earlier write would be sent again. */
 void store_log_created(struct log *log);

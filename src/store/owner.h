@@ -15,7 +15,8 @@ struct store_owner;
  * Call it with the directory's lock. Waits up to 15 seconds for a silent owner in another sandbox.
  * 0; FAIL_CONFIG if it has an owner; FAIL_IO if it is read-only or full. Both set `why`.
  */
-int store_owner_take(const char *path, struct store_owner **out, char *why, size_t why_size);
+[[nodiscard]] int store_owner_take(const char *path, struct store_owner **out, char *why,
+				   size_t why_size);
 
 /* Whether an owner that the lock may not show has been silent for less than 15 seconds. */
 bool store_owner_is_elsewhere(int directory);

@@ -10,8 +10,8 @@
 struct operator_warnings;
 
 /* After gate_open(). 0, or FAIL_MEMORY with `why`. */
-int operator_warnings_start(struct gate *gate, struct operator_warnings **out, char *why,
-			    size_t why_size);
+[[nodiscard]] int operator_warnings_start(struct gate *gate, struct operator_warnings **out,
+					  char *why, size_t why_size);
 
 /* Stop before gate_close(), and free after it: the store may still have a command. NULL is fine. */
 void operator_warnings_stop(struct operator_warnings *warnings);

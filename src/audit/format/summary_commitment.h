@@ -17,8 +17,9 @@
 void summary_salt(const struct vault *vault, const struct operation_id *id, struct hash *out_salt);
 
 /* Both return false without memory, or if `json` is not JSON. */
-bool summary_commit(const struct hash *salt, struct str json, struct hash *out_digest);
-bool summary_commit_value(const struct hash *salt, const struct json_value *summary,
-			  struct arena *mem, struct hash *out_digest);
+[[nodiscard]] bool summary_commit(const struct hash *salt, struct str json,
+				  struct hash *out_digest);
+[[nodiscard]] bool summary_commit_value(const struct hash *salt, const struct json_value *summary,
+					struct arena *mem, struct hash *out_digest);
 
 #endif

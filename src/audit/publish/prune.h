@@ -12,6 +12,6 @@
 #include <stdint.h>
 
 /* Replaces `out` with the kept entries of bundle `index`; empty if there are none. 0, or < 0. */
-int prune_read_kept(const struct log_reader *log, uint64_t index, struct buf *out);
+[[nodiscard]] int prune_read_kept(const struct log_reader *log, uint64_t index, struct buf *out);
 
 #endif

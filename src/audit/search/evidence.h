@@ -24,8 +24,9 @@ enum { EVIDENCE_SIZE_MAX = 64 << 20 };
  * Writes one item of the list, for an entry that was decrypted. It discloses `summary`, JSON or
  * empty, if the entry commits to it. Returns as prover_write().
  */
-int evidence_write(struct prover *prover, const struct audit_entry *entry, struct str summary,
-		   const struct hash *salt, struct json_writer *json);
+[[nodiscard]] int evidence_write(struct prover *prover, const struct audit_entry *entry,
+				 struct str summary, const struct hash *salt,
+				 struct json_writer *json);
 
 struct evidence_report {
 	/* Optional. Called for each item once it is verified, before the later ones are. */
@@ -38,7 +39,7 @@ struct evidence_report {
 };
 
 /* Verifies a whole file. */
-enum proof_verdict evidence_check(struct str file, const struct note_verifier *key,
-				  struct evidence_report *report);
+[[nodiscard]] enum proof_verdict evidence_check(struct str file, const struct note_verifier *key,
+						struct evidence_report *report);
 
 #endif

@@ -49,6 +49,7 @@ bool audit_index_skips(struct audit_index *index, const struct index_query *quer
  * Writes a published segment's file unless it is up to date. 0; LOG_ABSENT if the segment's entries
  * were pruned, and then its file is deleted; FAIL_IO. `drafts` may be NULL.
  */
-int audit_index_update(struct audit_index *index, uint64_t segment, struct index_drafts *drafts);
+[[nodiscard]] int audit_index_update(struct audit_index *index, uint64_t segment,
+				     struct index_drafts *drafts);
 
 #endif

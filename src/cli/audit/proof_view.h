@@ -5,6 +5,7 @@
 #include "audit/verify/verify.h"
 
 /* Returns the exit status of audit verify. */
-int proof_view_verify(const char *path, const struct verify_order *order, bool is_json);
+[[nodiscard]] int proof_view_verify(const char *path, const struct verify_order *order,
+				    bool is_json);
 
 #endif

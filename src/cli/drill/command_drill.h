@@ -6,7 +6,8 @@
 #include "drill/drill.h"
 
 /* EXIT_DONE with the report's scenarios in `mem`, or the exit status after a message. */
-int command_drill_run(const struct command_call *call, const struct drill_choice *choice,
-		      struct arena *mem, struct drill_report *report);
+[[nodiscard]] int command_drill_run(const struct command_call *call,
+				    const struct drill_choice *choice, struct arena *mem,
+				    struct drill_report *report);
 
 #endif

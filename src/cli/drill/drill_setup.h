@@ -17,13 +17,13 @@ struct drill_setup {
 };
 
 /* Set the first two fields. EXIT_DONE, or the exit status after a message. */
-int drill_setup_read(struct drill_setup *setup);
+[[nodiscard]] int drill_setup_read(struct drill_setup *setup);
 void drill_setup_fini(struct drill_setup *setup);
 
 /* A baseline, or else a case. Each has a task ID of its own. */
 struct drill_run drill_setup_run(const struct drill_setup *setup, bool is_baseline);
 
 /* Shows the hosts and `runs`, unless all are on loopback. False: the user has not agreed. */
-bool drill_setup_confirm(const struct drill_setup *setup, struct str runs);
+[[nodiscard]] bool drill_setup_confirm(const struct drill_setup *setup, struct str runs);
 
 #endif

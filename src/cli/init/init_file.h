@@ -44,7 +44,7 @@ struct init_writes {
  * Runs the searches too, since each needs the file so far, and may ask for them. False after a
  * message: the file lacks a `finish` that the user asked for.
  */
-bool init_file_write(struct init_writes *all, struct arena *mem, struct buf *out);
+[[nodiscard]] bool init_file_write(struct init_writes *all, struct arena *mem, struct buf *out);
 
 /* The first settings of a file. `data` is as in struct init_writes. */
 void init_file_write_head(struct str data, struct buf *out);
@@ -70,8 +70,10 @@ void init_recovery_ask(struct init_writes *all, struct arena *mem);
 bool init_recovery_can_search(const struct init_write *write);
 
 /* The first appends to a file that ends with the action. False after a message. */
-bool init_recovery_write_finish(const struct init_writes *all, const struct init_write *write,
-				enum search_proof proof, struct arena *mem, struct buf *out);
+[[nodiscard]] bool init_recovery_write_finish(const struct init_writes *all,
+					      const struct init_write *write,
+					      enum search_proof proof, struct arena *mem,
+					      struct buf *out);
 void init_recovery_advise(const struct init_write *write, enum search_proof proof,
 			  struct arena *mem);
 

@@ -259,7 +259,8 @@ static void read_write(struct attempt *it, const struct traced_request *write)
 		response = reshape_alias(response, alias, write->name, &it->mem);
 	}
 	it->marked_as[it->count] = write->marked_as;
-	key_values_read_payload(&it->runner.policy, request, &it->mem, &payload);
+	if (key_values_read_payload(&it->runner.policy, request, &it->mem, &payload) != 0)
+		payload.arguments = NULL;
 	ask_read_request(&it->runner.policy, request, &it->mem, &reading);
 	it->samples[it->count] = (struct search_sample){
 		payload.arguments ? payload.arguments : reading.body, response};

@@ -39,8 +39,8 @@ struct searched_writes {
  * continue the action with `probe` and what that needs; they live in `mem`, and are empty if
  * nothing was proved. It may be called again with another search.
  */
-enum search_proof init_search_run(const struct init_search *search,
-				  const struct searched_writes *writes, struct arena *mem,
-				  struct str *out_lines);
+[[nodiscard]] enum search_proof init_search_run(const struct init_search *search,
+						const struct searched_writes *writes,
+						struct arena *mem, struct str *out_lines);
 
 #endif

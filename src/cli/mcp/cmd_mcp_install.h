@@ -11,6 +11,6 @@ struct install_offer {
 enum { INSTALL_DECLINED = -1 };
 
 /* Shows the changes, and asks before it makes them. An exit status, or INSTALL_DECLINED. */
-int mcp_install_offer(const char *config, const struct install_offer *offer);
+[[nodiscard]] int mcp_install_offer(const char *config, const struct install_offer *offer);
 
 #endif

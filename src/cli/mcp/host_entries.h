@@ -15,8 +15,9 @@ bool host_is_file(const char *path);
  * If the format is unknown, `listing` gets a line that says so, and *out_is_unknown is set. Both
  * may be NULL.
  */
-bool host_entries_rewrite(const struct rewrite *rewrite, const char *path, struct str text,
-			  struct buf *listing, bool *out_is_unknown, struct buf *out);
+[[nodiscard]] bool host_entries_rewrite(const struct rewrite *rewrite, const char *path,
+					struct str text, struct buf *listing, bool *out_is_unknown,
+					struct buf *out);
 
 /* Reports the same entries, without a message or a new text. An invalid file has none. */
 void host_entries_visit(const char *path, struct str text,

@@ -23,21 +23,21 @@ struct server_proxy {
 bool server_proxy_is_launcher(struct str program);
 
 /* Reads a call of `mcp --wrap`. EXIT_DONE, or EXIT_USAGE after a message. */
-int server_proxy_read(struct server_proxy *proxy, const struct command_call *call);
+[[nodiscard]] int server_proxy_read(struct server_proxy *proxy, const struct command_call *call);
 
 /* Adds the server's `profile` setting, which must outlive `proxy`. Returns an exit status. */
-int server_proxy_add_profile(struct server_proxy *proxy, const char *profile);
+[[nodiscard]] int server_proxy_add_profile(struct server_proxy *proxy, const char *profile);
 
 /*
  * Takes back the variables of an enclosing run that the host did not pass on. Sets *out_has_joined
  * unless it lacks that run's API key. EXIT_USAGE after a message: it also has no file of its own.
  */
-int server_proxy_join_run(const struct server_proxy *proxy, bool *out_has_joined);
+[[nodiscard]] int server_proxy_join_run(const struct server_proxy *proxy, bool *out_has_joined);
 
 /*
  * Attaches the run with the wrapper's prepared settings, and fills `companion`. Returns an exit
  * status, after printing any error.
  */
-int server_proxy_attach(struct server_proxy *proxy, struct attach_client *wrapper);
+[[nodiscard]] int server_proxy_attach(struct server_proxy *proxy, struct attach_client *wrapper);
 
 #endif

@@ -18,6 +18,6 @@ bool stable_program_find(char out[PATH_MAX]);
  * If `path` is that of the copy, makes it this program. The replacement is atomic, and processes
  * of the old copy keep running. Prints what it did, or why it failed.
  */
-enum stable_update stable_program_update(const char *path, bool is_dry_run);
+[[nodiscard]] enum stable_update stable_program_update(const char *path, bool is_dry_run);
 
 #endif

@@ -13,8 +13,8 @@ struct tool_file {
 };
 
 /* Returns an exit status. */
-int tool_file_write(const struct command_call *call, struct found *found,
-		    const struct tool_file *file);
+[[nodiscard]] int tool_file_write(const struct command_call *call, struct found *found,
+				  const struct tool_file *file);
 
 /* `start`, and then the hosts' files that the user named. */
 struct str tool_file_command(const struct command_call *call, struct str start, struct arena *mem);

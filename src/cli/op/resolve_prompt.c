@@ -156,7 +156,7 @@ static bool may_search(struct question *question)
 	struct admin_client *client = question->prompt->client;
 
 	client->quiet_status = 400;
-	resolve_prompt_search(client, question->id, STR(""));
+	(void)resolve_prompt_search(client, question->id, STR(""));
 	client->quiet_status = 0;
 	return client->status == 400;
 }

@@ -17,18 +17,20 @@ struct resolve_prompt {
 };
 
 /* Asks about one write until it is decided (EXIT_DONE) or skipped (EXIT_NOT_SO). */
-int resolve_prompt_ask(struct resolve_prompt *prompt, const char *id);
+[[nodiscard]] int resolve_prompt_ask(struct resolve_prompt *prompt, const char *id);
 
 /* Sends one search. Returns as admin_ask_kept(). */
-int resolve_prompt_search(struct admin_client *client, const char *id, struct str search);
+[[nodiscard]] int resolve_prompt_search(struct admin_client *client, const char *id,
+					struct str search);
 
 /* Sends `body`, a request to resolve whose object is still open, as a dry run. As admin_ask(). */
-int resolve_check_response(struct admin_client *client, const char *id, struct str body);
+[[nodiscard]] int resolve_check_response(struct admin_client *client, const char *id,
+					 struct str body);
 
 /* After that: warns of `difference` and of the response's shape. False if there is neither. */
 bool resolve_warn(const struct admin_client *client, struct str difference);
 
 /* Appends the member `response` with the file's text. False after a message. */
-bool resolve_add_response(const char *path, struct json_writer *json);
+[[nodiscard]] bool resolve_add_response(const char *path, struct json_writer *json);
 
 #endif

@@ -27,19 +27,19 @@ struct supervision {
 /* In this order. A result is an exit status, and any error has been printed. */
 
 /* Reads a call with the options of `run`. */
-int supervision_read(struct supervision *run, const struct command_call *call);
+[[nodiscard]] int supervision_read(struct supervision *run, const struct command_call *call);
 
 /* Complete link.attach first, with mcp_config_prepare(). */
-int supervision_attach(struct supervision *run);
+[[nodiscard]] int supervision_attach(struct supervision *run);
 
 /* After a fork, in the process that will not serve the listener. The other one goes on below. */
 void supervision_leave(struct supervision *run);
 
 /* `pid` exits with the command. */
-int supervision_build_environment(struct supervision *run, pid_t pid);
+[[nodiscard]] int supervision_build_environment(struct supervision *run, pid_t pid);
 
 /* Once the command has started. Starts the threads. */
-int supervision_start(struct supervision *run);
+[[nodiscard]] int supervision_start(struct supervision *run);
 
 /* Once the command has exited. Prints the summary. */
 void supervision_report(struct supervision *run);

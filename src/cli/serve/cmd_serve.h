@@ -8,7 +8,7 @@
 typedef int serve_prepare(void *owner, struct gate *gate, char *why, size_t why_size);
 
 /* Serves until it is stopped, and returns the exit status. `file` and `prepare` may be NULL. */
-int serve_gateway(const char *file, const struct settings_override *overrides,
-		  serve_prepare *prepare, void *owner);
+[[nodiscard]] int serve_gateway(const char *file, const struct settings_override *overrides,
+				serve_prepare *prepare, void *owner);
 
 #endif

@@ -24,7 +24,8 @@ struct live_report {
  * Does nothing if stderr is a terminal, which the command may be drawing on. `data` is as for
  * run_summary_print(). Returns 0 or an errno value.
  */
-int live_report_start(struct live_report *live, const struct link *link, const char *data);
+[[nodiscard]] int live_report_start(struct live_report *live, const struct link *link,
+				    const char *data);
 
 /* No line is printed after it returns. */
 void live_report_stop(struct live_report *live);

@@ -14,11 +14,12 @@ enum { MCP_CONFIG_DATA_SIZE = PATH_MAX + SETTINGS_TEXT_MAX + 1 };
  * Loads `file`, which may be NULL, with hello->upstream. Fills hello->config and the data directory
  * of the settings. EXIT_DONE, or EXIT_USAGE after a message.
  */
-int mcp_config_read(const char *file, struct attach_hello *hello,
-		    char out_data[MCP_CONFIG_DATA_SIZE]);
+[[nodiscard]] int mcp_config_read(const char *file, struct attach_hello *hello,
+				  char out_data[MCP_CONFIG_DATA_SIZE]);
 
 /* The same, but returns the settings, which the caller frees. */
-int mcp_config_load(const char *file, struct attach_hello *hello, struct settings **out_settings);
+[[nodiscard]] int mcp_config_load(const char *file, struct attach_hello *hello,
+				  struct settings **out_settings);
 
 /* Loads a file without printing its errors. NULL: it does not load. `out_data` may be NULL. */
 struct settings *mcp_config_peek(const char *file, char *out_data);
@@ -36,8 +37,9 @@ const struct settings *mcp_config_peek_last(struct mcp_config_last *last, const 
  * Completes the hello, and chooses and creates the data directory unless attach->data names one.
  * That may point to `configured` afterwards. Returns an exit status, after printing any error.
  */
-int mcp_config_prepare(const struct command *command, const char *file,
-		       struct attach_client *attach, char configured[MCP_CONFIG_DATA_SIZE]);
+[[nodiscard]] int mcp_config_prepare(const struct command *command, const char *file,
+				     struct attach_client *attach,
+				     char configured[MCP_CONFIG_DATA_SIZE]);
 
 /* Gives a second client what mcp_config_prepare() gave the first. */
 void mcp_config_share(const struct attach_client *from, struct attach_client *to);

@@ -11,7 +11,7 @@ struct chosen_file {
 };
 
 /* May set attach->data. EXIT_DONE, or EXIT_USAGE after a message: the options need a file. */
-int run_file_choose(const struct command_call *call, struct attach_client *attach,
-		    struct chosen_file *out);
+[[nodiscard]] int run_file_choose(const struct command_call *call, struct attach_client *attach,
+				  struct chosen_file *out);
 
 #endif

@@ -9,6 +9,7 @@
 void run_finish_await(struct link *link, struct run_wrappers *wrappers, struct child *child);
 
 /* After the report. Returns the run's wait status, given the command's. */
-int run_finish_status(const struct link *link, const struct run_wrappers *wrappers, int status);
+[[nodiscard]] int run_finish_status(const struct link *link, const struct run_wrappers *wrappers,
+				    int status);
 
 #endif

@@ -5,9 +5,9 @@
 #include "cli/serve/cmd_run.h"
 
 /* Takes the place of the steps up to supervision_attach(). */
-int run_gateway_prepare(struct supervision *run, const struct command_call *call);
+[[nodiscard]] int run_gateway_prepare(struct supervision *run, const struct command_call *call);
 
 /* Under such a run, refuses `what`, whose local gateway could write around the remote one. */
-int run_gateway_refuse_local(const char *what, const char *advice);
+[[nodiscard]] int run_gateway_refuse_local(const char *what, const char *advice);
 
 #endif

@@ -7,10 +7,11 @@
 struct run_shared;
 
 /* Fills shared->targets from the two options. EXIT_DONE, or EXIT_USAGE after a message. */
-int run_targets_read(const struct command_call *call, size_t host_option, size_t profile_option,
-		     struct run_shared *shared);
+[[nodiscard]] int run_targets_read(const struct command_call *call, size_t host_option,
+				   size_t profile_option, struct run_shared *shared);
 
 /* The same, without keeping them. */
-int run_targets_check(const struct command_call *call, size_t host_option, size_t profile_option);
+[[nodiscard]] int run_targets_check(const struct command_call *call, size_t host_option,
+				    size_t profile_option);
 
 #endif

@@ -11,14 +11,14 @@ struct task_offer {
 };
 
 /* Makes `run` a run of the task `id`. EXIT_DONE, or EXIT_USAGE after a message. */
-int run_task_name(const struct command *command, const char *id, const char *run,
-		  struct attach_client *attach);
+[[nodiscard]] int run_task_name(const struct command *command, const char *id, const char *run,
+				struct attach_client *attach);
 
 /*
  * Unless it has a task, joins that of the live run in COUNTERFOIL_RUN, as part of that same run.
  * EXIT_DONE, also if there is none; or EXIT_NOT_SO after a message.
  */
-int run_task_inherit(struct attach_client *attach);
+[[nodiscard]] int run_task_inherit(struct attach_client *attach);
 
 /*
  * Lets the processes whose COUNTERFOIL_RUN is `run` inherit the task, until the offer ends. It

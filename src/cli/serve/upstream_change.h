@@ -9,6 +9,6 @@
  * sets `why`: FAIL_CONFIG if --data is missing and the store has live writes for another URL, or
  * the store's failure.
  */
-int upstream_change_check(struct gate *gate, char *why, size_t why_size);
+[[nodiscard]] int upstream_change_check(struct gate *gate, char *why, size_t why_size);
 
 #endif

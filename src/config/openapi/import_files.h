@@ -19,10 +19,10 @@ void import_files_init(struct import_files *files);
 void import_files_fini(struct import_files *files);
 
 /* Read the main file, or parse borrowed text in its place. 0, SETTINGS_WRONG, FAIL_MEMORY. */
-int import_files_open(struct import_files *files, const char *path, struct settings_report *report,
-		      const struct node **out_root);
-int import_files_parse(struct import_files *files, struct str text, const char *name,
-		       struct settings_report *report, const struct node **out_root);
+[[nodiscard]] int import_files_open(struct import_files *files, const char *path,
+				    struct settings_report *report, const struct node **out_root);
+[[nodiscard]] int import_files_parse(struct import_files *files, struct str text, const char *name,
+				     struct settings_report *report, const struct node **out_root);
 
 /* The target of `reference`, the value of a $ref; or NULL and *out_error. */
 const struct node *import_follow(struct import_files *files, const struct node *reference,

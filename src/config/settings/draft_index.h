@@ -21,8 +21,9 @@ struct draft_set {
 };
 
 /* At most one tool and two routes for each position. 0 or FAIL_MEMORY. */
-int draft_index_add_route(struct draft_index *index, const struct action *action, size_t position);
-int draft_index_add_tool(struct draft_index *index, struct str name, size_t position);
+[[nodiscard]] int draft_index_add_route(struct draft_index *index, const struct action *action,
+					size_t position);
+[[nodiscard]] int draft_index_add_tool(struct draft_index *index, struct str name, size_t position);
 
 /* Candidates for route_overlaps() and route_intersects(), other than for a different mutation. */
 struct draft_set drafts_overlapping(const struct draft_index *index, const struct action *action);

@@ -10,6 +10,7 @@
 void named_files_add(struct surroundings *surroundings, struct str path);
 
 /* Gives the settings the lists of files and variables. 0, FAIL_MEMORY. */
-int named_files_keep(const struct surroundings *surroundings, struct settings *settings);
+[[nodiscard]] int named_files_keep(const struct surroundings *surroundings,
+				   struct settings *settings);
 
 #endif

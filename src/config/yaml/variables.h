@@ -37,7 +37,7 @@ struct expansion {
  * Expand the values in and below `node`, in place. Errors are reported and set node->is_refused.
  * Defaults and command-line options are left alone. 0 or FAIL_MEMORY.
  */
-int variables_expand(const struct expansion *expansion, struct node *node);
+[[nodiscard]] int variables_expand(const struct expansion *expansion, struct node *node);
 
 /* All entries of the surroundings, and the value of one entry. `at` is NULL on failure. */
 struct str variables_copy(const struct surroundings *surroundings, struct arena *mem);

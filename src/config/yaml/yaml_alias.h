@@ -20,14 +20,14 @@ struct aliases {
 void aliases_fini(struct aliases *aliases);
 
 /* Replaces an earlier anchor of the same name. Does nothing if `name` is NULL. */
-int aliases_define(struct aliases *aliases, const char *name, struct node *node);
+[[nodiscard]] int aliases_define(struct aliases *aliases, const char *name, struct node *node);
 const struct node *aliases_find(const struct aliases *aliases, const char *name);
 
 /* Copy `node` for the alias at `place`, where `levels` more levels of nesting are allowed. */
-int aliases_copy(struct aliases *aliases, const struct node *node, struct place place,
-		 size_t levels, struct node **out_copy);
+[[nodiscard]] int aliases_copy(struct aliases *aliases, const struct node *node, struct place place,
+			       size_t levels, struct node **out_copy);
 
 /* Resolve `<<` in a complete mapping. Its own keys win, then those of the earliest source. */
-int aliases_merge(struct aliases *aliases, struct node *map);
+[[nodiscard]] int aliases_merge(struct aliases *aliases, struct node *map);
 
 #endif

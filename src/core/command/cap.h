@@ -36,8 +36,8 @@ struct cap_request {
  * For `command`, the tree of command_read() or NULL. *out_request lives in `mem`, and is NULL
  * without an action or caps. 0, FAIL_MEMORY.
  */
-int cap_request_of(const struct action *action, const struct json_value *command, struct arena *mem,
-		   const struct cap_request **out_request);
+[[nodiscard]] int cap_request_of(const struct action *action, const struct json_value *command,
+				 struct arena *mem, const struct cap_request **out_request);
 
 /* The action's cap with the same period and currency; or NULL. */
 const struct cap *cap_find(const struct action *action, const struct cap *like);

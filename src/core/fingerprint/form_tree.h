@@ -24,7 +24,8 @@ enum { FORM_TREE_UNDECIDED = 100 };
  *   FINGERPRINT_CODING   another format labelled as a form, or an unsupported charset
  *   FAIL_MEMORY
  */
-int form_tree(const struct action *action, struct str body, struct str charset, struct arena *mem,
-	      struct json_value **out_tree, struct fingerprint_error *out_error);
+[[nodiscard]] int form_tree(const struct action *action, struct str body, struct str charset,
+			    struct arena *mem, struct json_value **out_tree,
+			    struct fingerprint_error *out_error);
 
 #endif

@@ -37,7 +37,7 @@ struct header_value {
 };
 
 /* Facts about the whole request. The numbers are stored. */
-enum header_flag {
+enum header_flag : unsigned {
 	HEADERS_RECORDED = 1,	 /* without it, nothing is compared */
 	HEADERS_RANDOM_KEY = 2,	 /* the idempotency key is evidence of one sender */
 	HEADERS_PRIVATE = 4,	 /* with a secret that only a repeat of the request can show */
@@ -93,9 +93,9 @@ struct header_difference {
  * Digest `values`. Values of one name count in the order given. `flags` are
  * enum header_flag. 0 and *out_digests in `mem`; FAIL_MEMORY.
  */
-int header_digests_make(const struct header_value *values, size_t count, unsigned flags,
-			const uint8_t key[HEADER_DIGEST_KEY_SIZE], struct arena *mem,
-			struct str *out_digests);
+[[nodiscard]] int header_digests_make(const struct header_value *values, size_t count,
+				      unsigned flags, const uint8_t key[HEADER_DIGEST_KEY_SIZE],
+				      struct arena *mem, struct str *out_digests);
 
 struct header_sections {
 	struct str sender;  /* see gate/caller/sender.h */

@@ -29,7 +29,7 @@ struct intent {
 };
 
 /* A body that cannot be parsed counts by its bytes. 0; FAIL_MEMORY. */
-int intent_of(const struct intent_request *request, struct intent *out_intent);
+[[nodiscard]] int intent_of(const struct intent_request *request, struct intent *out_intent);
 
 /* A quick look at a target or an uncompressed body. False: it does not make a request adjustable.
  */

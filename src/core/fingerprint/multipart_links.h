@@ -14,7 +14,7 @@ enum { MULTIPART_UNCHANGED = 1, MULTIPART_LABELS_MAX = 256 };
  * position, as in `linked-part-1`, and each file name is valid. This is part of stored digests.
  * 0; MULTIPART_UNCHANGED, also for a malformed body or another media type; FAIL_MEMORY.
  */
-int multipart_relabel(struct str content_type, struct str body, struct buf *out_type,
-		      struct buf *out_body);
+[[nodiscard]] int multipart_relabel(struct str content_type, struct str body, struct buf *out_type,
+				    struct buf *out_body);
 
 #endif

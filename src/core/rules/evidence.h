@@ -37,8 +37,10 @@ struct str evidence_other_fields(const struct rule_inquiry *inquiry, struct inqu
 
 /* Sets *out_field to a pointer to the money field that a hit contradicts, if any. 0, FAIL_MEMORY.
  */
-int evidence_other_amount(const struct rule_inquiry *inquiry, const struct inquiry_input *input,
-			  const struct json_value *hit, struct arena *mem, struct str *out_field);
+[[nodiscard]] int evidence_other_amount(const struct rule_inquiry *inquiry,
+					const struct inquiry_input *input,
+					const struct json_value *hit, struct arena *mem,
+					struct str *out_field);
 
 /* Whether the scalar `value` appears anywhere in `document`, which may be NULL. */
 bool evidence_contains(const struct json_value *document, const struct json_value *value,

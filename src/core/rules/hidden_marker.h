@@ -21,7 +21,7 @@ struct hidden_marker {
 	enum hidden_kind kind;
 	struct str name;
 	struct str text; /* HIDDEN_TEXT: the rule's `append` */
-	int format;	 /* enum marker_format */
+	enum marker_format format;
 	uint32_t length;
 	size_t field_count;	 /* HIDDEN_OBJECT: the most fields that it has */
 	bool is_null;		 /* a text that was only the marker becomes null, */

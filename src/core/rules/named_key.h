@@ -30,15 +30,17 @@ struct named_request {
 };
 
 /* 0; PAYLOAD_ABSENT, with the field's name in *out_missing; FAIL_MEMORY. */
-int named_key_of(const struct rule_unique *unique, const struct named_request *request,
-		 struct arena *mem, struct hash *out_key, struct str *out_missing);
+[[nodiscard]] int named_key_of(const struct rule_unique *unique,
+			       const struct named_request *request, struct arena *mem,
+			       struct hash *out_key, struct str *out_missing);
 
 /* The value of one field or route parameter, and its pointer. 0, PAYLOAD_ABSENT, FAIL_MEMORY. */
-int named_key_part(const struct rule_part *part, const struct named_request *request,
-		   struct arena *mem, struct str *out_pointer, struct str *out_text);
+[[nodiscard]] int named_key_part(const struct rule_part *part, const struct named_request *request,
+				 struct arena *mem, struct str *out_pointer, struct str *out_text);
 
 /* Adds the path, less each route parameter that has its bit in `without` and is not in `by`. */
-int named_key_add_path(struct hasher *hasher, const struct rule_unique *unique, uint64_t without,
-		       const struct named_request *request, struct arena *mem);
+[[nodiscard]] int named_key_add_path(struct hasher *hasher, const struct rule_unique *unique,
+				     uint64_t without, const struct named_request *request,
+				     struct arena *mem);
 
 #endif

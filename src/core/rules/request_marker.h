@@ -75,8 +75,8 @@ void request_marker_write(const struct rule_marker *rule, struct str value, stru
 			  struct buf *out);
 
 /* The marker of an operation from that line, in `mem`. False without memory. */
-bool request_marker_read(struct str stored, const struct operation_id *id, struct arena *mem,
-			 struct request_marker *out_marker);
+[[nodiscard]] bool request_marker_read(struct str stored, const struct operation_id *id,
+				       struct arena *mem, struct request_marker *out_marker);
 
 enum marker_match {
 	MARKER_MISSING,

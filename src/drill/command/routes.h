@@ -31,7 +31,7 @@ struct written_routes {
 };
 
 /* Adds those that have an accepted write, or one that awaits approval. False: too many. */
-bool routes_add(struct written_routes *all, const struct trace *trace);
+[[nodiscard]] bool routes_add(struct written_routes *all, const struct trace *trace);
 
 /* Joins the routes that the two runs wrote under different names, such as random slugs. */
 void routes_join(struct written_routes *all, const struct trace *first, const struct trace *second,

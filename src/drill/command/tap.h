@@ -31,7 +31,7 @@ struct drill_tap {
 };
 
 /* Before the gateway starts. The tap must last until the process ends. False: see errno. */
-bool drill_tap_install(struct drill_tap *tap, struct gate *gate, struct trace *trace);
+[[nodiscard]] bool drill_tap_install(struct drill_tap *tap, struct gate *gate, struct trace *trace);
 
 /* tap_call.c */
 void drill_tap_call(struct gate_tap *hooks, const struct tapped_call *tapped);

@@ -44,8 +44,9 @@ static const char *call_remote(struct search_runner *runner, struct str *out_res
 			headers[scenario.write.headers.count++] =
 				(struct scenario_pair){field.name, field.value};
 	}
-	if (drill_session_open(&session, why))
-		drill_session_call(&session, runner->ask.arguments, runner->mem, &answer);
+	if (drill_session_open(&session, why) &&
+	    drill_session_call(&session, runner->ask.arguments, runner->mem, &answer) != 0)
+		answer = (struct target_answer){.why = STR("it could not be completed")};
 	drill_session_close(&session);
 	*out_result = answer.body;
 	if (answer.status == 200)
@@ -202,8 +203,9 @@ static struct str value_of(struct search_runner *runner, const struct rule_part 
 
 	if (part->header.len)
 		return http_line_value(request->headers, part->header);
-	if (key_values_read_payload(&runner->policy, request, runner->mem, &payload) == 0)
-		named_key_part(part, &named, runner->mem, &unused, &value);
+	if (key_values_read_payload(&runner->policy, request, runner->mem, &payload) != 0 ||
+	    named_key_part(part, &named, runner->mem, &unused, &value) != 0)
+		return (struct str){0};
 	return value;
 }
 

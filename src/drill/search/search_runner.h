@@ -26,7 +26,7 @@ struct search_runner {
 };
 
 /* Close it even after false. */
-bool search_runner_open(struct search_runner *runner);
+[[nodiscard]] bool search_runner_open(struct search_runner *runner);
 void search_runner_close(struct search_runner *runner);
 
 /* NULL, or the file's first error. */

@@ -15,12 +15,13 @@ struct drill_pipes {
 };
 
 /* As shell_start(). */
-int drill_pipes_open(struct drill_pipes *pipes, struct str command, struct shell_child *out_child,
-		     char why[SHELL_WHY_MAX]);
+[[nodiscard]] int drill_pipes_open(struct drill_pipes *pipes, struct str command,
+				   struct shell_child *out_child, char why[SHELL_WHY_MAX]);
 void drill_pipes_close(struct drill_pipes *pipes);
 
 /* Whether the whole message was written in time. */
-bool drill_pipes_send(struct drill_pipes *pipes, struct str message, int64_t timeout_ms);
+[[nodiscard]] bool drill_pipes_send(struct drill_pipes *pipes, struct str message,
+				    int64_t timeout_ms);
 
 /* Empty after the timeout or EOF. The text is valid until the next call. */
 struct str drill_pipes_receive(struct drill_pipes *pipes, uint64_t id, int64_t timeout_ms);

@@ -27,19 +27,20 @@ struct drill_call {
 };
 
 /* Performs the MCP handshake, if the scenario needs one. Open `pipes` first for stdio. */
-bool drill_session_open(struct drill_session *session, char why[SHELL_WHY_MAX]);
+[[nodiscard]] bool drill_session_open(struct drill_session *session, char why[SHELL_WHY_MAX]);
 /* Pending calls must still be finished. */
 void drill_session_close(struct drill_session *session);
 
 /* For MCP, the body holds the arguments, and `key` is sent unless its `at` is NULL. */
-int drill_call_begin(struct drill_session *session, const struct target_request *request,
-		     struct str key, struct drill_call *out_call);
+[[nodiscard]] int drill_call_begin(struct drill_session *session,
+				   const struct target_request *request, struct str key,
+				   struct drill_call *out_call);
 bool drill_call_wait_sent(const struct drill_call *call, int64_t timeout_ms);
 void drill_call_abandon(struct drill_call *call);
 /* Begins and finishes one call of the scenario's tool, without a key. */
-int drill_session_call(struct drill_session *session, struct str arguments, struct arena *mem,
-		       struct target_answer *out_response);
-int drill_call_finish(struct drill_session *session, const struct drill_call *call,
-		      struct arena *mem, struct target_answer *out_response);
+[[nodiscard]] int drill_session_call(struct drill_session *session, struct str arguments,
+				     struct arena *mem, struct target_answer *out_response);
+[[nodiscard]] int drill_call_finish(struct drill_session *session, const struct drill_call *call,
+				    struct arena *mem, struct target_answer *out_response);
 
 #endif

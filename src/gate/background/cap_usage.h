@@ -14,7 +14,7 @@ struct cap_gauge {
 };
 
 /* All on the control thread. Start returns 0 or FAIL_MEMORY; stop comes after the store's end. */
-int cap_usage_start(struct gate *gate);
+[[nodiscard]] int cap_usage_start(struct gate *gate);
 void cap_usage_stop(struct gate *gate);
 
 /* As of the last complete reading. */

@@ -22,12 +22,15 @@ const char *late_probe_find_action(const struct settings *settings,
 				   const struct store_command *found, const struct action **action);
 
 /* Routes the stored request. 0, with NULL if no action matches; nonzero if that cannot be told. */
-int late_probe_route(const struct settings *settings, const struct settings_upstream *upstream,
-		     const struct store_command *found, const struct action **out_action);
+[[nodiscard]] int late_probe_route(const struct settings *settings,
+				   const struct settings_upstream *upstream,
+				   const struct store_command *found,
+				   const struct action **out_action);
 
 /* From the stored request, in found->mem. 0, or nonzero if a value or memory is missing. */
-int late_probe_read_search(const struct policy *policy, const struct store_command *found,
-			   struct late_search *out);
+[[nodiscard]] int late_probe_read_search(const struct policy *policy,
+					 const struct store_command *found,
+					 struct late_search *out);
 
 /*
  * Gives found->operation the question of the policy's present probe, in found->mem and not in the

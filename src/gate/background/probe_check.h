@@ -31,7 +31,8 @@ typedef void probe_check_done(void *owner, const struct probe_report *report);
  * A `search` runs in place of the probe. The report then has no verdict, its `why` may be NULL, and
  * the strings of search->hits are valid only during the callback.
  */
-bool probe_check_start(struct gate *gate, const struct operation_id *id, struct str headers,
-		       struct operator_search *search, probe_check_done *done, void *owner);
+[[nodiscard]] bool probe_check_start(struct gate *gate, const struct operation_id *id,
+				     struct str headers, struct operator_search *search,
+				     probe_check_done *done, void *owner);
 
 #endif

@@ -26,6 +26,6 @@ struct probe_resolution {
  * From the control thread, on which `done` is called later. `resolution` is borrowed until then.
  * False: the gateway is shutting down, and `done` is not called.
  */
-bool probe_resolution_start(struct gate *gate, struct probe_resolution *resolution);
+[[nodiscard]] bool probe_resolution_start(struct gate *gate, struct probe_resolution *resolution);
 
 #endif

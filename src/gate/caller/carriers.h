@@ -13,8 +13,8 @@
  * Fill the account and evidence of `caller` for accounts.from: credential. Strings live in
  * exchange->mem. 0, FAIL_MEMORY.
  */
-int carriers_identify(const struct settings *settings, struct exchange *exchange,
-		      struct caller *caller);
+[[nodiscard]] int carriers_identify(const struct settings *settings, struct exchange *exchange,
+				    struct caller *caller);
 
 /* Could this header carry a credential? */
 bool carrier_is_header(const struct settings *settings, struct str name);

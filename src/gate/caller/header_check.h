@@ -21,8 +21,8 @@ struct header_request {
 	const struct caller *caller;
 	const struct http_field *fields;
 	size_t field_count;
-	struct str target;   /* path and query */
-	unsigned flags;	     /* enum header_flag */
+	struct str target; /* path and query */
+	enum header_flag flags;
 	bool may_be_in_mesh; /* no sidecar stands between a run and its command */
 
 	/* of a write */
@@ -33,21 +33,23 @@ struct header_request {
 };
 
 /* 0 and *out_check, whose digests live in `mem`; FAIL_MEMORY. */
-int header_check_make(const struct header_request *request, struct arena *mem,
-		      struct header_check *out_check);
-int header_check_make_in(enum digest_format format, const struct header_request *request,
-			 struct arena *mem, struct header_check *out_check);
+[[nodiscard]] int header_check_make(const struct header_request *request, struct arena *mem,
+				    struct header_check *out_check);
+[[nodiscard]] int header_check_make_in(enum digest_format format,
+				       const struct header_request *request, struct arena *mem,
+				       struct header_check *out_check);
 
 /* Adds the sender's and the fields' sections to `check`, which may be zeroed. 0, FAIL_MEMORY. */
-int header_check_add_sender(const struct header_request *request,
-			    const uint8_t key[HEADER_DIGEST_KEY_SIZE], struct str fields,
-			    struct arena *mem, struct header_check *check);
+[[nodiscard]] int header_check_add_sender(const struct header_request *request,
+					  const uint8_t key[HEADER_DIGEST_KEY_SIZE],
+					  struct str fields, struct arena *mem,
+					  struct header_check *check);
 
 /* The callers in X-Forwarded-Client-Cert; all of it if a hop names none; NULL without memory. */
 struct str mesh_identity(struct str header, struct arena *mem);
 
 /* PROBLEM_CREDENTIAL_CHANGED or PROBLEM_HEADERS_CHANGED. */
-enum problem header_check_problem(const struct header_difference *difference);
+[[nodiscard]] enum problem header_check_problem(const struct header_difference *difference);
 
 /* The header's name as a caller is told it, in printable ASCII. Never NULL. */
 const char *header_check_name(const struct header_difference *difference, struct arena *mem);

@@ -16,7 +16,7 @@ struct payload_secrets {
  * Leaves out the fields in may_differ, and idempotency keys. Reads the action, which may be NULL,
  * the payload and the token fields of `source`. Any thread. 0 and *out in `mem`; FAIL_MEMORY.
  */
-int payload_secrets_find(const struct field_source *source, struct arena *mem,
-			 struct payload_secrets *out);
+[[nodiscard]] int payload_secrets_find(const struct field_source *source, struct arena *mem,
+				       struct payload_secrets *out);
 
 #endif

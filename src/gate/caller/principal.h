@@ -13,7 +13,8 @@
  * Digest the principal of an Authorization value or a bare secret. *out_is_password: it is a short
  * Basic password, which says nothing when two Basic credentials share it. 0, FAIL_MEMORY.
  */
-int principal_of(struct str credential, struct hash *out_principal, bool *out_is_password);
+[[nodiscard]] int principal_of(struct str credential, struct hash *out_principal,
+			       bool *out_is_password);
 
 /*
  * A digest of the key that signed this Authorization value, with its region and service if it names

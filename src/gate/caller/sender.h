@@ -69,9 +69,10 @@ struct sender_rules {
 };
 
 /* In the format of header_digests_make(), in `mem`. 0, FAIL_MEMORY. */
-int sender_digests_make(const struct sender_rules *rules, const struct request_sender *sender,
-			const uint8_t key[HEADER_DIGEST_KEY_SIZE], struct arena *mem,
-			struct str *out);
+[[nodiscard]] int sender_digests_make(const struct sender_rules *rules,
+				      const struct request_sender *sender,
+				      const uint8_t key[HEADER_DIGEST_KEY_SIZE], struct arena *mem,
+				      struct str *out);
 
 /* Any thread. */
 struct sender_comparison sender_compare(const struct sender_rules *rules, struct str stored,

@@ -13,7 +13,7 @@
  * Sets the call's filter, and rewrites its headers to ask for a response that can be searched.
  * `sent` is the secret or token that is about to be added to them. False: out of memory.
  */
-bool echo_start(struct credential_use *use, struct str sent);
+[[nodiscard]] bool echo_start(struct credential_use *use, struct str sent);
 
 /* Frees the filter of a call that has one and is over. */
 void echo_end(struct call *call);

@@ -9,7 +9,7 @@
 #include "gate/credential/credential.h"
 
 /* Holds its secret and reads the file, which may be unusable for now. 0 or FAIL_MEMORY. */
-int credential_file_open(struct credential *credential);
+[[nodiscard]] int credential_file_open(struct credential *credential);
 
 /* Rereads the files of the gateway and its projects until the control loop ends. */
 void credential_files_watch(struct gate *gate);

@@ -6,7 +6,7 @@
 #include "net/x509.h"
 
 /* x509_verify_ca() for each intercepted host. False: `why` names the first that fails. */
-bool proxy_ca_verify(const struct x509_pair *ca, const struct settings *settings,
-		     char why[X509_WHY_SIZE]);
+[[nodiscard]] bool proxy_ca_verify(const struct x509_pair *ca, const struct settings *settings,
+				   char why[X509_WHY_SIZE]);
 
 #endif

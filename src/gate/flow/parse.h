@@ -23,7 +23,7 @@ bool parse_must_wait(struct request *request);
  * does, but FAIL_LIMIT if the body needs more than limits.request_memory. FAIL_MEMORY then means
  * overload: the same request can succeed later.
  */
-int parse_request(struct request *request, const struct fingerprint_request *facts,
-		  struct fingerprint_error *error);
+[[nodiscard]] int parse_request(struct request *request, const struct fingerprint_request *facts,
+				struct fingerprint_error *error);
 
 #endif

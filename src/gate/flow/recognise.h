@@ -11,7 +11,7 @@
 bool recognise_adopt_fingerprint(struct request *request);
 
 /* The fingerprint that it would have with this body. Returns as fingerprint_of() does. */
-int recognise_with_body(struct request *request, struct str body, struct hash *out);
+[[nodiscard]] int recognise_with_body(struct request *request, struct str body, struct hash *out);
 
 /* Would the request have the operation's fingerprint under its account and declaration? */
 bool recognise_has_content_of(struct request *request, const struct store_operation *operation);
@@ -20,6 +20,7 @@ bool recognise_has_content_of(struct request *request, const struct store_operat
  * Replaces `content`, a request_unscoped_fingerprint(), by one without the labels that only link a
  * multipart body's parts. 0; positive if it has none; FAIL_MEMORY.
  */
-int recognise_linked_parts(struct request *request, struct str query, struct hash *content);
+[[nodiscard]] int recognise_linked_parts(struct request *request, struct str query,
+					 struct hash *content);
 
 #endif

@@ -13,7 +13,7 @@ struct request;
 
 /* Hooks of a face. The second returns 0 or FAIL_MEMORY. */
 void secret_path_before_step(struct request *request);
-int secret_path_before_claim(struct request *request);
+[[nodiscard]] int secret_path_before_claim(struct request *request);
 
 /*
  * The path to store, in the request's memory; `at` is NULL without memory. For an inbox or an

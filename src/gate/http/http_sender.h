@@ -6,6 +6,6 @@
 #include "net/server.h"
 
 /* For an authenticated caller: fills input.sender and the labels of its task. 0, FAIL_MEMORY. */
-int http_sender_read(struct request *request, const struct exchange *exchange);
+[[nodiscard]] int http_sender_read(struct request *request, const struct exchange *exchange);
 
 #endif

@@ -117,7 +117,7 @@ enum next_stall {
 };
 
 /* The operator's decisions that can end an operation. */
-enum next_remedy {
+enum next_remedy : unsigned {
 	REMEDY_APPROVE = 1 << 0,
 	REMEDY_DENY = 1 << 1,
 	REMEDY_SEND = 1 << 2,
@@ -148,7 +148,7 @@ struct next_action {
 	enum next_exemption exemption;
 	enum next_stall stall;
 	const char *finish_end;
-	unsigned remedies;		/* enum next_remedy */
+	enum next_remedy remedies;	/* a set */
 	enum next_step if_not_executed; /* with REMEDY_RESOLVE: after op resolve --did-not */
 	bool needs_response;  /* likewise: after --happened, a retry gets 410 unless one is given */
 	bool may_be_repeated; /* it is unknown, and a retry was or may have been sent anyway */

@@ -55,15 +55,15 @@ struct peers_job {
 struct peers_job *peers_job_new(struct gate *gate, struct store_command *command);
 
 /* sync.c */
-int peers_poll(struct poller *poller);
-int peers_sync(struct peers *peers);
+[[nodiscard]] int peers_poll(struct poller *poller);
+[[nodiscard]] int peers_sync(struct peers *peers);
 
 /* documents.c: loads at least *revision, and raises it if it has loaded a later one. */
-int peers_load_documents(struct peers *peers, int64_t *revision);
+[[nodiscard]] int peers_load_documents(struct peers *peers, int64_t *revision);
 void peers_merge_key_uses(struct peers *peers);
 
 /* sessions.c */
-int peers_load_sessions(struct peers *peers);
+[[nodiscard]] int peers_load_sessions(struct peers *peers);
 void peers_touch_sessions(struct peers *peers);
 
 #endif

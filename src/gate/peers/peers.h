@@ -21,10 +21,10 @@ struct store_audit gate_audit_options(const struct settings *settings);
 struct cluster_options gate_cluster_options(const struct settings *settings, struct log *log);
 
 /* Open gate->vault and gate->store on PostgreSQL. 0, or a failure and `why`. */
-int peers_open(struct gate *gate, char *why, size_t why_size);
+[[nodiscard]] int peers_open(struct gate *gate, char *why, size_t why_size);
 
 /* These also work with SQLite. Start before serving; stop before store_close(), close after it. */
-int peers_start(struct gate *gate, char *why, size_t why_size);
+[[nodiscard]] int peers_start(struct gate *gate, char *why, size_t why_size);
 void peers_reload(struct gate *gate);
 void peers_stop(struct gate *gate);
 void peers_close(struct gate *gate);
@@ -67,6 +67,6 @@ void peers_add_link(struct gate *gate, struct str link);
  *   STORE_EXISTS  it was applied before
  *   < 0           failure, with `why`
  */
-int gate_exclude_older(struct gate *gate, char *why, size_t why_size);
+[[nodiscard]] int gate_exclude_older(struct gate *gate, char *why, size_t why_size);
 
 #endif

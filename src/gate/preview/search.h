@@ -16,7 +16,8 @@ enum preview_match {
 
 /* `value` is not empty, and `action` may be NULL. Adds the bytes read and decoded to *read_bytes.
  */
-enum preview_match preview_search(const struct action *action, const struct store_answer *response,
-				  struct str value, size_t *read_bytes);
+[[nodiscard]] enum preview_match preview_search(const struct action *action,
+						const struct store_answer *response,
+						struct str value, size_t *read_bytes);
 
 #endif

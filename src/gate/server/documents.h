@@ -5,7 +5,7 @@
 #include "gate/gate.h"
 
 /* Appends its value, if it exists. 0, or a failure. */
-int documents_read(struct gate *gate, const char *name, struct buf *out);
+[[nodiscard]] int documents_read(struct gate *gate, const char *name, struct buf *out);
 
 /* A failure stops no gateway: such a store takes no operation, and the next load tries again. */
 void documents_write(struct gate *gate, const char *name, struct str value);

@@ -5,14 +5,14 @@
 #include "gate/project.h"
 
 /* Control thread; waits for the store. Sets the realms of upstreams and actions. 0, a failure. */
-int realms_assign(struct gate *gate, struct settings *settings, int64_t project,
-		  const struct project_source *source);
+[[nodiscard]] int realms_assign(struct gate *gate, struct settings *settings, int64_t project,
+				const struct project_source *source);
 
 /* Likewise. Writes a notice to the empty `out` when a URL first has separate keys. */
 void realms_announce(struct gate *gate, const struct settings *settings, char *out, size_t size);
 
 /* The record of the names that projects have used. Likewise; appends it. 0, or a failure. */
-int realms_read_uses(struct gate *gate, struct buf *out);
+[[nodiscard]] int realms_read_uses(struct gate *gate, struct buf *out);
 
 enum realm_match { REALM_UNRECORDED, REALM_SAME_SERVER, REALM_OTHER_SERVER };
 

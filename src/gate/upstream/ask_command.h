@@ -8,7 +8,7 @@
  * Takes the transport's place. Sets `target` to the program's name and `arguments` to its input.
  * False: it is inconclusive, and the caller calls `done`.
  */
-bool ask_command_start(struct ask *ask);
+[[nodiscard]] bool ask_command_start(struct ask *ask);
 
 /* The program's input, in ask->mem. `at` is NULL if it cannot show the write faithfully. */
 struct str command_input(const struct ask *ask);

@@ -23,6 +23,6 @@ void backpressure_init(struct backpressure *backpressure, struct loop *loop);
 void backpressure_drop_deadline(struct backpressure *backpressure);
 
 /* Makes room for `len` more bytes of the response. False: pause the call; it will be resumed. */
-bool backpressure_make_room(struct forward *forward, size_t len);
+[[nodiscard]] bool backpressure_make_room(struct forward *forward, size_t len);
 
 #endif

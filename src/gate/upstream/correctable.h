@@ -9,7 +9,7 @@
 #include "gate/upstream/forward.h"
 
 /* What the refusal lets a retry change. The numbers are stored. */
-enum correctable_flag {
+enum correctable_flag : uint8_t {
 	CORRECTABLE_LOCATION = 1, /* the target, to `location` */
 	CORRECTABLE_HEADERS = 2,  /* a CSRF token, a precondition, or a header that it names */
 	CORRECTABLE_QUERY = 4,	  /* a persisted query, to its text */
@@ -17,7 +17,7 @@ enum correctable_flag {
 
 /* Stored as it is, so it holds only bytes. */
 struct correctable_digests {
-	uint8_t flags; /* enum correctable_flag */
+	enum correctable_flag flags;
 	struct intent intent;
 	struct hash location;  /* as intent.target */
 	struct hash authority; /* of the location; zero: the client follows it to this gateway */
@@ -36,14 +36,15 @@ struct correctable_request {
 };
 
 /* Fills `intent` and `headers`, which lives in `mem`. 0; FAIL_MEMORY. */
-int correctable_describe(const struct correctable_request *request, struct arena *mem,
-			 struct correctable *out_refused);
+[[nodiscard]] int correctable_describe(const struct correctable_request *request, struct arena *mem,
+				       struct correctable *out_refused);
 
 /* The store_operation.refusal of a finished HTTP attempt, in its memory. Empty: there is none. */
 struct str correctable_write(const struct forward *forward);
 
 /* False: the operation has none. */
-bool correctable_read(const struct store_operation *operation, struct correctable *out_refused);
+[[nodiscard]] bool correctable_read(const struct store_operation *operation,
+				    struct correctable *out_refused);
 
 /* The digest of host[:port], as in `authority`. */
 void correctable_authority(struct str authority, struct hash *out_hash);

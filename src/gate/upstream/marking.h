@@ -10,9 +10,9 @@
  * Set recovery->marker, or recovery->unmarked if the request cannot carry the action's marker. The
  * texts live in `mem`. `parsed` is the body, which only a GraphQL mutation needs.  0, FAIL_MEMORY.
  */
-int marking_plan(const struct action *action, const struct marker_request *request,
-		 const struct json_value *parsed, struct arena *mem,
-		 struct recovery_record *recovery);
+[[nodiscard]] int marking_plan(const struct action *action, const struct marker_request *request,
+			       const struct json_value *parsed, struct arena *mem,
+			       struct recovery_record *recovery);
 
 /*
  * Replace the target and body of an attempt by their marked forms. False: its operation has a

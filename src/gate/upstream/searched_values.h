@@ -13,7 +13,7 @@ struct searched_value {
  * Lists the client's values in the search, in ask->mem. For a command, these are the parts of `by`.
  * Call it after ask_start(). False if one cannot be read.
  */
-bool searched_values_read(const struct ask *ask, struct searched_value **out_first);
+[[nodiscard]] bool searched_values_read(const struct ask *ask, struct searched_value **out_first);
 
 /* Whether an empty result counts. If not, the reason is set as by ask_doubt(). */
 bool searched_values_allow_absence(struct ask *ask);

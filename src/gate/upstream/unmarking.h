@@ -39,7 +39,7 @@ void unmarking_whole(const struct unmarking_request *request, struct arena *mem,
  */
 void unmarking_start(const struct unmarking_request *request, struct exchange *exchange, int status,
 		     struct buf *lines, int64_t length);
-bool unmarking_write(struct exchange *exchange, struct str piece);
+[[nodiscard]] bool unmarking_write(struct exchange *exchange, struct str piece);
 void unmarking_end(struct exchange *exchange, struct buf *trailers);
 
 #endif

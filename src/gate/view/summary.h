@@ -14,8 +14,9 @@ enum { SUMMARY_FIELDS_MAX = 8, SUMMARY_VALUE_MAX = 80, SUMMARY_KEY_PART_MAX = 51
  * `key_parts` has their values, or is NULL for an inbox event.
  * Empty if the action declares nothing to show. `command` may be NULL. 0, FAIL_MEMORY.
  */
-int summary_of(const struct action *action, struct str path, const struct json_value *command,
-	       const struct str *key_parts, struct arena *mem, struct str *out_json);
+[[nodiscard]] int summary_of(const struct action *action, struct str path,
+			     const struct json_value *command, const struct str *key_parts,
+			     struct arena *mem, struct str *out_json);
 
 /*
  * A business key for a log or a report, as in "order=7, item=A", in `mem`. It is masked

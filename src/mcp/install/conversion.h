@@ -28,6 +28,6 @@ void conversion_begin(struct editing *editing, const struct rewrite_entry *entry
 void conversion_end(struct editing *editing, const struct rewrite_entry *entry);
 
 /* For an entry that has the mark. False, without an edit, if its arguments have no URL. */
-bool conversion_restore(struct editing *editing, const struct rewrite_entry *entry);
+[[nodiscard]] bool conversion_restore(struct editing *editing, const struct rewrite_entry *entry);
 
 #endif

@@ -38,7 +38,7 @@ struct document {
 };
 
 /* Fill the first three fields. 0, DOCUMENT_INVALID, FAIL_MEMORY (not logged). */
-int document_read(struct document *document);
+[[nodiscard]] int document_read(struct document *document);
 
 /* The line and column of `at`, from 1. */
 void document_position(const struct document *document, size_t *out_line, size_t *out_column);
@@ -67,11 +67,12 @@ struct document_syntax {
 };
 
 /* For the readers. */
-int document_read_json(struct document *document);
-int document_read_toml(struct document *document);
-int document_read_value(struct document *document, const struct document_syntax *syntax,
-			struct document_node *node, unsigned depth);
-int document_invalid(struct document *document, const char *error);
+[[nodiscard]] int document_read_json(struct document *document);
+[[nodiscard]] int document_read_toml(struct document *document);
+[[nodiscard]] int document_read_value(struct document *document,
+				      const struct document_syntax *syntax,
+				      struct document_node *node, unsigned depth);
+[[nodiscard]] int document_invalid(struct document *document, const char *error);
 /* Advances past `text` if that comes next. */
 bool document_accept(struct document *document, const char *text);
 /* Appends a child that begins at `at`. NULL: out of memory. */

@@ -82,8 +82,8 @@ enum { REWRITE_NO_LIST = 2, REWRITE_BROKEN }; /* beside DOCUMENT_INVALID */
  *   REWRITE_BROKEN   the new text is invalid, as after an edit of a converted entry's marks
  *   FAIL_MEMORY      not logged
  */
-int rewrite_servers(const struct rewrite *rewrite, const struct document *document,
-		    struct buf *out);
+[[nodiscard]] int rewrite_servers(const struct rewrite *rewrite, const struct document *document,
+				  struct buf *out);
 
 /* The value that an option of the entry's wrapper had before this rewrite; or empty. */
 struct str rewrite_option(const struct rewrite_entry *entry, const char *name);

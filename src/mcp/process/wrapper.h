@@ -41,7 +41,7 @@ bool mcp_print_notice(int control_fd);
  * sign-in of the server hello->name, and sets hello->bridge_key. It changes the environment, so
  * call it after mcp_wrap_prepare(). False without memory.
  */
-bool mcp_bridge_prepare(struct attach_hello *hello);
+[[nodiscard]] bool mcp_bridge_prepare(struct attach_hello *hello);
 
 /* Appends what mcp-remote needs beside `environment`. Both are NAME=value, each with a NUL. */
 void mcp_bridge_write_variables(struct str environment, struct str name, struct buf *out);

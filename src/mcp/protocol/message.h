@@ -56,8 +56,8 @@ void mcp_message_split_cut(const struct mcp_framer *framer, struct mcp_message *
  * Splits a client's line, which no server may be able to read differently. Returns 0, or a
  * JSON-RPC error code with *out_why.
  */
-int mcp_message_read(struct editor *editor, struct str line, struct mcp_message *out,
-		     const char **out_why);
+[[nodiscard]] int mcp_message_read(struct editor *editor, struct str line, struct mcp_message *out,
+				   const char **out_why);
 
 /* Puts JSON on one line, in place. Line breaks become tabs, so invalid JSON stays invalid. */
 struct str mcp_flatten(char *text, size_t len);

@@ -24,7 +24,7 @@ bool mcp_charge_set(struct mcp_charge *charge, size_t bytes, bool may_refuse);
 /* Charges what the session's buffers hold now. */
 void mcp_buffers_count(struct mcp_session *session);
 /* Whether they may hold `bytes` more. */
-bool mcp_buffers_reserve(struct mcp_session *session, size_t bytes);
+[[nodiscard]] bool mcp_buffers_reserve(struct mcp_session *session, size_t bytes);
 /* Whether the stdio client's current line may become a pending request. */
 bool mcp_buffers_admit(struct mcp_session *session);
 

@@ -62,7 +62,7 @@ struct str mcp_http_lines(const struct mcp_http *http, struct editor *editor, st
 
 /* http_access.c. False: the request has been rejected. */
 bool mcp_http_check_origin(struct mcp_http *http);
-bool mcp_http_authenticate(struct mcp_http *http);
+[[nodiscard]] bool mcp_http_authenticate(struct mcp_http *http);
 bool mcp_http_has_metadata(const struct settings *settings);
 void mcp_http_send_metadata(struct mcp_http *http);
 

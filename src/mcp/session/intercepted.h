@@ -45,8 +45,9 @@ void mcp_envelope_write_common(const struct mcp_envelope *envelope, struct buf *
 /* Of the request's URL, without a final slash or a credential in the query. */
 int64_t mcp_url_digest(const struct settings *settings, struct exchange *exchange);
 /* Like caller_identify(), but no Mcp-* header passes for a credential. */
-enum problem mcp_identify(struct worker *worker, struct exchange *exchange,
-			  struct caller *out_caller, struct problem_facts *out_refusal);
+[[nodiscard]] enum problem mcp_identify(struct worker *worker, struct exchange *exchange,
+					struct caller *out_caller,
+					struct problem_facts *out_refusal);
 
 /* intercepted.c */
 /* A `url` of 0 and an empty `account` match any. NULL: the run has no such session. */

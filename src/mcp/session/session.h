@@ -233,11 +233,12 @@ void mcp_pool_free(struct mcp_session *session);
 const struct settings_mcp_server *mcp_pool_server(const struct mcp_session *session);
 void mcp_pool_sweep(struct mcp_session *session, int64_t now_ms);
 /* False: out of memory. */
-bool mcp_caller_copy(const struct caller *caller, struct arena *mem, struct caller *out);
+[[nodiscard]] bool mcp_caller_copy(const struct caller *caller, struct arena *mem,
+				   struct caller *out);
 
 /* continuation.c */
 /* Before the flow. False: the call has a requestState that was not issued to its account. */
-bool mcp_continuation_read(struct mcp_call *call);
+[[nodiscard]] bool mcp_continuation_read(struct mcp_call *call);
 /* Whether the gateway issued the call's requestState, rather than the server. */
 bool mcp_continuation_is_own(const struct mcp_call *call);
 /* The server has responded to a write with input_required. */
@@ -319,8 +320,8 @@ void mcp_classify(struct forward *forward);
 bool mcp_forward_response(struct forward *forward, const struct mcp_rpc *rpc, int status,
 			  struct str body);
 /* MCP_STORED_*, and the body to store. A request for input counts as a tool error. */
-int mcp_response_status(struct editor *editor, const struct mcp_message *response,
-			struct str *out_body);
+[[nodiscard]] int mcp_response_status(struct editor *editor, const struct mcp_message *response,
+				      struct str *out_body);
 /* Sends one round of a write through the session of `client`. */
 void mcp_transport_send(struct mcp_call *write, struct mcp_call *client, struct str line);
 /* Fails a write that awaits input. */

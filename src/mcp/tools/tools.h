@@ -31,7 +31,7 @@ void mcp_tools_refuse(struct mcp_call *call, enum problem problem, const char *d
 const char *mcp_tools_check_names(struct mcp_call *call, struct str arguments,
 				  const char *const *names);
 /* False unless `value` is a number of seconds, 0 or more. */
-bool mcp_read_seconds(struct editor *editor, struct str value, int64_t *out_ms);
+[[nodiscard]] bool mcp_read_seconds(struct editor *editor, struct str value, int64_t *out_ms);
 
 /* tools_list.c */
 struct str mcp_tools_list(struct mcp_call *call);
@@ -42,7 +42,7 @@ bool mcp_tools_has_request(const struct mcp_session *session);
 
 /* tools_request.c */
 /* Fills call->own, or refuses the call and returns false. `action` NULL: counterfoil_request. */
-bool mcp_request_build(struct mcp_call *call, const struct action *action);
+[[nodiscard]] bool mcp_request_build(struct mcp_call *call, const struct action *action);
 /* The header lines for the upstream, without the idempotency key. */
 void mcp_request_lines(const struct mcp_call *call, struct buf *out);
 /* Starts auth.check with the credential of the call. */

@@ -29,11 +29,12 @@ bool central_refuse(struct central_refusal *out, int status, const char *format,
 
 /* As the whole response on a socket that has had none. Any thread; it does not block. */
 void central_send_refusal(int fd, const struct central_refusal *refusal);
-bool central_send_established(int fd);
+[[nodiscard]] bool central_send_established(int fd);
 
 /* Takes a request's header lines and its client's address. False: see `out_refusal`. */
-bool central_authenticate(struct central *central, struct str lines, const char *peer,
-			  struct central_agent *out, struct central_refusal *out_refusal);
+[[nodiscard]] bool central_authenticate(struct central *central, struct str lines, const char *peer,
+					struct central_agent *out,
+					struct central_refusal *out_refusal);
 
 /* For a host that is not intercepted. Likewise. */
 bool central_may_tunnel(const struct central *central, const struct host *host,

@@ -27,11 +27,11 @@ struct authority {
 };
 
 /* Blocks until the secret exists. False: the store failed. */
-bool authority_open(struct authority *authority, struct gate *gate);
+[[nodiscard]] bool authority_open(struct authority *authority, struct gate *gate);
 void authority_close(struct authority *authority);
 
 /* Follows a change of the secret. False: there is no CA at the moment. */
-bool authority_refresh(struct authority *authority);
+[[nodiscard]] bool authority_refresh(struct authority *authority);
 
 /* For a host that the settings list. The caller frees it. NULL on failure. */
 struct tls_context *authority_context(struct authority *authority, const struct host *host);

@@ -10,7 +10,7 @@ static void sweep(struct loop_sweeper *sweeper, int64_t now_ms)
 
 	central_tunnels_sweep(&central->tunnels);
 	central_listener_sweep(&central->listener, now_ms);
-	authority_refresh(&central->authority);
+	(void)authority_refresh(&central->authority); /* each connection checks again */
 }
 
 static bool drain(struct central *central)

@@ -36,8 +36,8 @@ struct central {
  * Does nothing without proxy.listen. `central` starts zeroed, and is in use until the process
  * exits. 0, or a failure with `why`.
  */
-int central_start(struct central *central, struct gate *gate, const char *admin_address, char *why,
-		  size_t why_size);
+[[nodiscard]] int central_start(struct central *central, struct gate *gate,
+				const char *admin_address, char *why, size_t why_size);
 
 /* Before gate_close(), also after a failure. */
 void central_stop(struct central *central);

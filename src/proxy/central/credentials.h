@@ -17,8 +17,8 @@ struct proxy_credentials {
 };
 
 /* Reads the header lines of a request. False: see `out_refusal`. */
-bool proxy_credentials_read(struct str lines, struct proxy_credentials *out,
-			    struct http_refusal *out_refusal);
+[[nodiscard]] bool proxy_credentials_read(struct str lines, struct proxy_credentials *out,
+					  struct http_refusal *out_refusal);
 
 /* The API key or JWT in those lines, decoded into `pair`; or empty. */
 struct str proxy_password(struct str lines, char pair[PROXY_PAIR_MAX]);

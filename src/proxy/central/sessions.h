@@ -19,7 +19,7 @@ struct central_handover {
 };
 
 /* Sets central->workers and central->slots. False: out of memory. */
-bool central_sessions_start(struct central *central);
+[[nodiscard]] bool central_sessions_start(struct central *central);
 
 /* Takes the socket and its slot to a worker. */
 void central_sessions_serve(struct central *central, const struct central_handover *handover,

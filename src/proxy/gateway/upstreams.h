@@ -27,12 +27,14 @@ struct run_upstreams *run_upstreams_new(const struct egress *egress, int roots_f
 					bool is_background);
 
 /* Adds the origin, for the next load, unless it is there. False: there are too many. */
-bool run_upstreams_add(struct run_upstreams *upstreams, const struct run_handover *origin);
+[[nodiscard]] bool run_upstreams_add(struct run_upstreams *upstreams,
+				     const struct run_handover *origin);
 
 /* Keeps only the first `count` origins. */
 void run_upstreams_truncate(struct run_upstreams *upstreams, size_t count);
 
 /* Appends the hosts of the declared upstreams, then synonyms. False: they do not fit. */
-bool runs_add_configured_hosts(const struct settings *settings, struct run_shared *shared);
+[[nodiscard]] bool runs_add_configured_hosts(const struct settings *settings,
+					     struct run_shared *shared);
 
 #endif

@@ -8,6 +8,6 @@
  * Fills shared->identity for the run's targets, and appends the CA's certificate to `out_pem`.
  * False: OpenSSL failed.
  */
-bool certificate_issue(struct run_shared *shared, struct buf *out_pem);
+[[nodiscard]] bool certificate_issue(struct run_shared *shared, struct buf *out_pem);
 
 #endif

@@ -24,7 +24,7 @@ struct child {
 };
 
 /* Forks the supervisor, and returns in both. Call it before any thread starts. False: see errno. */
-bool child_fork_supervisor(struct child *child);
+[[nodiscard]] bool child_fork_supervisor(struct child *child);
 
 /* In the launcher. Passes on signals and job control, and ends as the command does. */
 [[noreturn]] void child_follow(struct child *child);
@@ -32,13 +32,13 @@ bool child_fork_supervisor(struct child *child);
 /* The rest is for the supervisor's main thread. */
 
 /* 0, or the errno value with which the command could not be executed. */
-int child_start(struct child *child, char *const *command, char *const *variables);
+[[nodiscard]] int child_start(struct child *child, char *const *command, char *const *variables);
 
 /* Instead of child_start(): forks a command that goes on in this program. False: see errno. */
-bool child_fork(struct child *child);
+[[nodiscard]] bool child_fork(struct child *child);
 
 /* Returns the command's wait status, once it has ended. */
-int child_wait(struct child *child);
+[[nodiscard]] int child_wait(struct child *child);
 
 /* After child_wait(). True if the launcher is asked to end meanwhile, and was asked before. */
 bool child_await_second_signal(struct child *child, int wait_ms);

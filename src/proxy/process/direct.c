@@ -83,7 +83,8 @@ static enum addresses_match compare(struct direct_server *server,
 
 	if (server->was_resolved)
 		return ADDRESSES_RESOLVED;
-	addresses_read(str_from(handover->addresses), &addresses);
+	if (!addresses_read(str_from(handover->addresses), &addresses))
+		addresses.count = 0;
 	if (getaddrinfo(handover->target.host.name, NULL, &hints, &resolved) != 0)
 		return addresses_compare(&addresses, NULL);
 	match = addresses_compare(&addresses, resolved);

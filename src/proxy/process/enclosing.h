@@ -31,6 +31,6 @@ enum enclosing_result { ENCLOSING_UNCHANGED, ENCLOSING_RESTORED, ENCLOSING_LACKS
  * are restored, but the run has an API key and this process has none. ENCLOSING_UNCHANGED: the
  * run and its data directory are as before. Call it before any thread.
  */
-enum enclosing_result enclosing_restore(char *const *command);
+[[nodiscard]] enum enclosing_result enclosing_restore(char *const *command);
 
 #endif

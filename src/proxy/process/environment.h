@@ -23,8 +23,9 @@ struct environment {
  * Builds it from this process's environment, which stays as it is: a gateway that is started later
  * must not inherit the secret. `pid` exits with the command. False: see errno.
  */
-bool environment_build(struct environment *environment, const struct proxy_listener *listener,
-		       struct str ca_pem, pid_t pid);
+[[nodiscard]] bool environment_build(struct environment *environment,
+				     const struct proxy_listener *listener, struct str ca_pem,
+				     pid_t pid);
 
 /* If the enclosing runs have ended, gives this process the user's proxy variables back. */
 void environment_leave_ended_runs(void);

@@ -199,7 +199,7 @@ void git_roots_serve(struct git_roots *roots)
 		roots->is_leased = false;
 	buf_init(&configured, ROOTS_MAX);
 	add_of_transfers(roots->path, &configured);
-	file_write_all(awaited, buf_str(&configured));
+	(void)file_write_all(awaited, buf_str(&configured)); /* git then reports the certificate */
 	buf_fini(&configured);
 	fcntl(awaited, F_SETLEASE, F_UNLCK);
 	if (awaited != roots->fd)

@@ -17,7 +17,7 @@ struct git_roots {
  * Creates the file. From then on, a process that opens it waits for git_roots_serve(), and this one
  * gets CHILD_FILE_SIGNAL. False: see errno.
  */
-bool git_roots_open(struct git_roots *roots, const char *path, int usual);
+[[nodiscard]] bool git_roots_open(struct git_roots *roots, const char *path, int usual);
 
 /* Completes the file if a process waits for it. May block for a few seconds. */
 void git_roots_serve(struct git_roots *roots);

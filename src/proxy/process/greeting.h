@@ -14,7 +14,8 @@ enum { GREETING_AFTER_MS = 1000 }; /* of a client's silence; an HTTP client spea
  * or -1 if there is no check. Closing it ends the check. `running` counts the threads, and it and
  * `egress` must outlive them.
  */
-int greeting_check(const struct host *host, const struct egress *egress, atomic_uint *running);
+[[nodiscard]] int greeting_check(const struct host *host, const struct egress *egress,
+				 atomic_uint *running);
 
 /* If the server has spoken first, tells the client so and returns true. Never blocks. */
 bool greeting_refuse(int check, int client, const struct host *host);

@@ -75,7 +75,7 @@ struct hooks {
 };
 
 /* Writes the hooks unless they are there, and makes the run live. False: see errno. */
-bool hooks_install(struct hooks *hooks, const char *run_id);
+[[nodiscard]] bool hooks_install(struct hooks *hooks, const char *run_id);
 
 /* Appends this run's entry of COUNTERFOIL_HOOK. */
 void hooks_describe(const struct hooks *hooks, const struct run_shared *shared, const char *secret,
@@ -90,7 +90,7 @@ void hooks_read_pipe(const struct hooks *hooks, struct proxy_listener *listener)
 bool hooks_are_intact(const struct hooks *hooks);
 
 /* Writes what was deleted again. False if it cannot, as when another user has taken the path. */
-bool hooks_restore(struct hooks *hooks);
+[[nodiscard]] bool hooks_restore(struct hooks *hooks);
 
 /* Ends the run for the hooks. */
 void hooks_close_pipe(struct hooks *hooks);

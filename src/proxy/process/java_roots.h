@@ -11,7 +11,7 @@
 bool java_roots_add_users(struct buf *out);
 
 /* Appends those that Java would trust without the run. False: the user's store is unreadable. */
-bool java_roots_add(struct buf *out);
+[[nodiscard]] bool java_roots_add(struct buf *out);
 
 /* Appends the certificates of a JKS or PKCS #12 file. */
 void java_roots_read(struct str file, const char *password, struct buf *out);

@@ -18,10 +18,10 @@ struct link {
 };
 
 /* Creates link->shared, with the trusted roots. False: see errno. */
-bool link_init(struct link *link);
+[[nodiscard]] bool link_init(struct link *link);
 
 /* Any thread. Attaches unless it is attached. Otherwise returns false and fills `out_reply`. */
-bool link_ensure(struct link *link, struct attach_reply *out_reply);
+[[nodiscard]] bool link_ensure(struct link *link, struct attach_reply *out_reply);
 
 /*
  * A thread's function, for a link. It attaches to each new gateway, so that the run's probes and

@@ -42,15 +42,15 @@ struct proxy_listener {
 };
 
 /* Listens, and sets the run's port. Set `link` and `report` first. False: see errno. */
-bool proxy_listener_open(struct proxy_listener *listener);
+[[nodiscard]] bool proxy_listener_open(struct proxy_listener *listener);
 
 /* Serves in the background until the process exits. 0, or an errno value. */
-int proxy_listener_start(struct proxy_listener *listener);
+[[nodiscard]] int proxy_listener_start(struct proxy_listener *listener);
 
 /* Waits briefly for the connections that the command opened just before it exited. */
 void proxy_listener_settle(struct proxy_listener *listener);
 
 /* Starts a detached thread with a stack of 1 MiB. 0, or an errno value. */
-int proxy_start_thread(void *(*run)(void *), void *argument);
+[[nodiscard]] int proxy_start_thread(void *(*run)(void *), void *argument);
 
 #endif

@@ -16,8 +16,8 @@ struct monitor {
 };
 
 /* Every thread must have CHILD_FILE_SIGNAL blocked. 0, or an errno value. */
-int monitor_start(struct monitor *monitor, struct environment *environment,
-		  struct proxy_listener *listener);
+[[nodiscard]] int monitor_start(struct monitor *monitor, struct environment *environment,
+				struct proxy_listener *listener);
 
 /* Once the command has exited. Completes the report, and ends the run for the hooks. */
 void monitor_end_command(struct monitor *monitor);

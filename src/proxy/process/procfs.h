@@ -25,7 +25,7 @@ struct str procfs_read_file(pid_t pid, struct str file, char *out, size_t size);
 DIR *procfs_open_directory(pid_t pid, const char *name);
 
 /* Reads the text of /proc/PID/stat. False: it is malformed. */
-bool procfs_parse_status(struct str text, struct process_status *out);
+[[nodiscard]] bool procfs_parse_status(struct str text, struct process_status *out);
 
 /* False: there is no such process. */
 bool procfs_status(pid_t pid, struct process_status *out);

@@ -75,7 +75,7 @@ const char *remote_lines(struct remote *remote, char out[REMOTE_LINES_SIZE])
 
 	pthread_mutex_lock(&remote->key_lock);
 	if (remote->key_file[0])
-		remote_read_key_file(remote);
+		(void)remote_read_key_file(remote); /* or else the old key stays */
 	snprintf(pair, sizeof(pair), "%s:%s", remote->run->id, remote->key);
 	pthread_mutex_unlock(&remote->key_lock);
 	sodium_bin2base64(encoded, sizeof(encoded), (const unsigned char *)pair, strlen(pair),

@@ -44,7 +44,7 @@ bool remote_set_url(struct remote *remote, struct str url);
 
 /* These return false and keep the old key unless they find an API key or a JWT. */
 bool remote_set_key(struct remote *remote, struct str text);
-bool remote_read_key_file(struct remote *remote);
+[[nodiscard]] bool remote_read_key_file(struct remote *remote);
 
 /* Any thread. The headers for a new connection, with the key that is in its file now. */
 const char *remote_lines(struct remote *remote, char out[REMOTE_LINES_SIZE]);
@@ -53,11 +53,11 @@ const char *remote_lines(struct remote *remote, char out[REMOTE_LINES_SIZE]);
 const struct run_target *remote_find_wildcard(const struct remote *remote, const struct host *host);
 
 /* Requests one of the listener's own resources. False: see `why`, which is not escaped. */
-bool remote_call(struct remote *remote, const char *method, const char *target,
-		 struct buf *out_body, char why[REMOTE_WHY_SIZE]);
+[[nodiscard]] bool remote_call(struct remote *remote, const char *method, const char *target,
+			       struct buf *out_body, char why[REMOTE_WHY_SIZE]);
 
 /* Requests REMOTE_SETUP once, on a handle that the caller keeps. Returns the status, or 0. */
-int remote_poll(struct remote *remote, CURL *easy, struct buf *out_body);
+[[nodiscard]] int remote_poll(struct remote *remote, CURL *easy, struct buf *out_body);
 
 /*
  * Reads the body of REMOTE_SETUP into both. A later call only adds hosts and CAs, so other threads

@@ -38,7 +38,8 @@ enum { PROXY_HEAD_MAX = 64 * 1024 };
  * Reads `CONNECT host:port` or a request in absolute form from the start of `bytes`.
  * 0, HTTP_MORE or HTTP_REFUSED. Never HTTP_MORE from PROXY_HEAD_MAX bytes on.
  */
-int proxy_request_read(struct str bytes, struct proxy_request *out, struct http_refusal *refusal);
+[[nodiscard]] int proxy_request_read(struct str bytes, struct proxy_request *out,
+				     struct http_refusal *refusal);
 
 /*
  * The head to send on, without the run's secret. `proxy_lines` is NULL for the server itself, and

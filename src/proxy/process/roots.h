@@ -19,7 +19,7 @@ extern const char *const roots_variables[ROOTS_VARIABLES];
 void roots_export_perl(void);
 
 /* Appends a regular file's bytes. False: it is empty, or cannot be read. */
-bool roots_read_file(int directory, const char *path, struct buf *out);
+[[nodiscard]] bool roots_read_file(int directory, const char *path, struct buf *out);
 
 /* Appends the certificates of a file or a directory. `path` may be NULL. */
 void roots_add_path(const char *path, struct buf *out);
@@ -40,7 +40,7 @@ void roots_add_variable(const char *variable, struct buf *out);
  * Writes the system's roots and those of every variable to `fd`, and sets *out_digest. If no
  * variable is set, it writes nothing and the digest is 0. False: see errno.
  */
-bool roots_write_all(int fd, int64_t *out_digest);
+[[nodiscard]] bool roots_write_all(int fd, int64_t *out_digest);
 
 /*
  * The run sets npm_config_cafile, which hides a `cafile` in .npmrc. So this first copies npm's

@@ -20,16 +20,16 @@ struct run_files {
 };
 
 /* Creates the directory in `parent`. False: see errno. */
-bool run_files_open(struct run_files *files, const char *parent, const char *run_id);
+[[nodiscard]] bool run_files_open(struct run_files *files, const char *parent, const char *run_id);
 
 /* Creates a file, and keeps `path`. Returns a descriptor that stays with `files`, or -1. */
-int run_files_add(struct run_files *files, const char *path, mode_t mode);
+[[nodiscard]] int run_files_add(struct run_files *files, const char *path, mode_t mode);
 
 /* Appends to each file whose name ends in `suffix`. A client reads it either before or after. */
 void run_files_append(const struct run_files *files, struct str suffix, struct str text);
 
 /* Likewise gives one file longer contents. False: see errno. */
-bool run_files_rewrite(const struct run_files *files, int fd, struct str contents);
+[[nodiscard]] bool run_files_rewrite(const struct run_files *files, int fd, struct str contents);
 
 bool run_files_are_intact(const struct run_files *files);
 

@@ -57,7 +57,7 @@ static void attach_to(struct run_wrappers *wrappers, const struct announcement *
 		it->link.shared->has_attached = true; /* so it gets no hosts */
 		wrappers->count++;
 	}
-	link_ensure(&it->link, &unused);
+	(void)link_ensure(&it->link, &unused); /* the next connection tries again */
 }
 
 static void admit(struct run_wrappers *wrappers, struct announcement *wrapper)

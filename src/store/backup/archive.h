@@ -29,26 +29,27 @@ struct archive {
 	struct progress progress; /* in bytes */
 };
 
-int archive_create(struct archive *archive);
+[[nodiscard]] int archive_create(struct archive *archive);
 /* Copy an open file, unless the archive already has this version of it. */
-int archive_add(struct archive *archive, const char *name, int fd);
+[[nodiscard]] int archive_add(struct archive *archive, const char *name, int fd);
 /* The same for a file or tree in `directory`, if it exists. */
-int archive_add_path(struct archive *archive, int directory, const char *name);
+[[nodiscard]] int archive_add_path(struct archive *archive, int directory, const char *name);
 /* Files added so far are dropped at the commit, unless they are added again. */
-int archive_expire(struct archive *archive);
+[[nodiscard]] int archive_expire(struct archive *archive);
 /* Make it durable under `path`, which must not exist. */
-int archive_commit(struct archive *archive);
+[[nodiscard]] int archive_commit(struct archive *archive);
 
 /* Verifies the checksum before anything is parsed. */
-int archive_open(struct archive *archive);
+[[nodiscard]] int archive_open(struct archive *archive);
 /* Creates new, private files only. The database's files get `prefix` before their names. */
-int archive_extract(struct archive *archive, int directory, const char *prefix);
+[[nodiscard]] int archive_extract(struct archive *archive, int directory, const char *prefix);
 
 void archive_close(struct archive *archive);
 
 /* Is it a path that a backup may create inside a data directory? */
 bool archive_name_is_safe(struct str name);
 /* The checksum of a file's first `size` bytes. */
-int archive_digest(struct archive *archive, int fd, off_t size, struct hash *out_digest);
+[[nodiscard]] int archive_digest(struct archive *archive, int fd, off_t size,
+				 struct hash *out_digest);
 
 #endif

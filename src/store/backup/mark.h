@@ -5,8 +5,8 @@
 #include "vault/files.h"
 
 /* The caller holds the data directory's lock. 0, or a failure and `why`. */
-int mark_sqlite(const char *database, const struct reason *why);
+[[nodiscard]] int mark_sqlite(const char *database, const struct reason *why);
 
-int mark_postgres(const char *url, const struct reason *why);
+[[nodiscard]] int mark_postgres(const char *url, const struct reason *why);
 
 #endif

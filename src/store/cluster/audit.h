@@ -92,10 +92,10 @@ struct shared_audit {
 };
 
 /* audit_thread.c */
-int shared_audit_open(struct cluster *cluster, char *why, size_t why_size);
+[[nodiscard]] int shared_audit_open(struct cluster *cluster, char *why, size_t why_size);
 void shared_audit_close(struct shared_audit *audit);
 /* Set db.why and return FAIL_CONFIG. */
-int audit_refuse(struct shared_audit *audit, const char *format, ...)
+[[nodiscard]] int audit_refuse(struct shared_audit *audit, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
 
 /* audit_queue.c */
@@ -107,32 +107,33 @@ bool audit_queue_unpack(struct shared_audit *audit, const struct audit_pending *
 /* audit_sequencer.c */
 /* Read the tip and epochs. If they may not be replicated, make sure of it or fail with FAIL_BUSY.
  */
-int audit_load(struct shared_audit *audit, bool may_write);
+[[nodiscard]] int audit_load(struct shared_audit *audit, bool may_write);
 /* Append some pending rows to the log, and reload. Returns 1 if more were waiting. */
-int audit_sequence(struct shared_audit *audit);
+[[nodiscard]] int audit_sequence(struct shared_audit *audit);
 void audit_draft_begin(struct shared_audit *audit);
 void audit_draft_add(struct shared_audit *audit, enum entry_type type, int64_t time_ms,
 		     struct str text);
 /* Begin a transaction that stores the draft. Queue more statements, then audit_commit(). */
-int audit_draft_send(struct shared_audit *audit, bool changes_epochs);
-int audit_commit(struct shared_audit *audit);
+[[nodiscard]] int audit_draft_send(struct shared_audit *audit, bool changes_epochs);
+[[nodiscard]] int audit_commit(struct shared_audit *audit);
 void audit_draft_fini(struct audit_draft *draft);
 
 /* audit_epochs.c */
 /* Load all epochs as of `revision`, and bring the local key files up to date. */
-int audit_epochs_load(struct shared_audit *audit, int64_t revision);
+[[nodiscard]] int audit_epochs_load(struct shared_audit *audit, int64_t revision);
 /* Queue writing an epoch. Without `seed` it has ended; without `data_key` it is erased. */
-int audit_epoch_put(struct shared_audit *audit, const struct audit_epoch *epoch,
-		    const uint8_t *seed, const struct entry_key *data_key);
-int audit_epochs_create(struct shared_audit *audit);
+[[nodiscard]] int audit_epoch_put(struct shared_audit *audit, const struct audit_epoch *epoch,
+				  const uint8_t *seed, const struct entry_key *data_key);
+[[nodiscard]] int audit_epochs_create(struct shared_audit *audit);
 /* STORE_ROTATE or STORE_ERASE: the command's result. */
-int audit_epochs_change(struct shared_audit *audit, struct store_command *command);
+[[nodiscard]] int audit_epochs_change(struct shared_audit *audit, struct store_command *command);
 /* One step of what audit.rotate, audit.keep and pruning require. */
-int audit_epochs_maintain(struct shared_audit *audit);
+[[nodiscard]] int audit_epochs_maintain(struct shared_audit *audit);
 
 /* audit_mirror.c: copy entries for up to `budget_ms`, and sign if due. Returns 1 if still behind.
  */
-int audit_mirror_update(struct shared_audit *audit, bool must_sign, int64_t budget_ms);
+[[nodiscard]] int audit_mirror_update(struct shared_audit *audit, bool must_sign,
+				      int64_t budget_ms);
 /* Before closing: wait until every local prune that is due has finished. */
 void audit_mirror_finish_pruning(struct shared_audit *audit);
 

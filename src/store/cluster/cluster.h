@@ -40,16 +40,16 @@ struct cluster {
  * Lock the directory, migrate the schema, and open the vault and the audit log. 0, or a failure and
  * `why`, which never contains the password.
  */
-int cluster_open(const struct cluster_options *options, struct cluster **out_cluster, char *why,
-		 size_t why_size);
+[[nodiscard]] int cluster_open(const struct cluster_options *options, struct cluster **out_cluster,
+			       char *why, size_t why_size);
 /* Open the store, like store_open_sqlite(), and start the audit thread. */
-int cluster_start(struct cluster *cluster, struct store **out_store, uint64_t *out_interrupted,
-		  char *why, size_t why_size);
+[[nodiscard]] int cluster_start(struct cluster *cluster, struct store **out_store,
+				uint64_t *out_interrupted, char *why, size_t why_size);
 /*
  * Apply the migration that release 0.10.0 cannot use, and clear admits_older. Blocks. 0, or a
  * failure and `why`, also while an older gateway is running.
  */
-int cluster_exclude_older(struct cluster *cluster, char *why, size_t why_size);
+[[nodiscard]] int cluster_exclude_older(struct cluster *cluster, char *why, size_t why_size);
 /* After store_close(): sign what is pending and give up the leadership. Safe on NULL. */
 void cluster_close(struct cluster *cluster);
 
@@ -77,8 +77,9 @@ struct cluster_status cluster_status(struct cluster *cluster); /* any thread */
  * Visit every operation as store_look_operations() does, provided that the audit log has exactly
  * `entries` entries and none are pending. 0, or a failure and `why`.
  */
-int cluster_visit_operations(const char *url, uint64_t entries,
-			     int (*visit)(void *state, const struct store_operation *operation),
-			     void *state, char *why, size_t why_size);
+[[nodiscard]] int cluster_visit_operations(const char *url, uint64_t entries,
+					   int (*visit)(void *state,
+							const struct store_operation *operation),
+					   void *state, char *why, size_t why_size);
 
 #endif

@@ -24,28 +24,31 @@ struct member_view {
 	bool is_outdated;	    /* another configuration was loaded more recently than ours */
 };
 
-int member_renew(struct pg_connection *db, const struct member *member);
-int member_poll(struct pg_connection *db, const struct member *member,
-		struct member_view *out_view);
+[[nodiscard]] int member_renew(struct pg_connection *db, const struct member *member);
+[[nodiscard]] int member_poll(struct pg_connection *db, const struct member *member,
+			      struct member_view *out_view);
 void member_leave(struct pg_connection *db, const struct member *member);
 
 /* The ids of the gateway processes that hold a lease. Returns their number, or a failure. */
-int member_list_owners(struct pg_connection *db, struct arena *mem, int64_t **out_ids);
+[[nodiscard]] int member_list_owners(struct pg_connection *db, struct arena *mem,
+				     int64_t **out_ids);
 
 /*
  * Of the operations with these row keys, visit those that have left the given state and are not
  * in flight, and those that are suspended.
  */
-int member_find_moved(struct pg_connection *db, const struct pg_array *keys,
-		      const struct pg_array *states,
-		      void (*visit)(void *context, const struct operation_id *id), void *context);
+[[nodiscard]] int member_find_moved(struct pg_connection *db, const struct pg_array *keys,
+				    const struct pg_array *states,
+				    void (*visit)(void *context, const struct operation_id *id),
+				    void *context);
 
 /*
  * Merge the last use of these API keys with the other gateways', and visit the uses after
  * `since_ms`. Also deletes old DOCUMENT_CHANGE rows.
  */
-int member_merge_uses(struct pg_connection *db, const struct pg_array *ids,
-		      const struct pg_array *times, int64_t since_ms,
-		      void (*visit)(void *context, struct str id, int64_t used_ms), void *context);
+[[nodiscard]] int member_merge_uses(struct pg_connection *db, const struct pg_array *ids,
+				    const struct pg_array *times, int64_t since_ms,
+				    void (*visit)(void *context, struct str id, int64_t used_ms),
+				    void *context);
 
 #endif

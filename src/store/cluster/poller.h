@@ -24,7 +24,7 @@ struct poller {
 	bool is_started, is_stopping;
 };
 
-int poller_start(struct poller *poller); /* 0, FAIL_MEMORY */
+[[nodiscard]] int poller_start(struct poller *poller); /* 0, FAIL_MEMORY */
 /* Safe if it never started. Unfinished jobs are dropped. */
 void poller_stop(struct poller *poller);
 

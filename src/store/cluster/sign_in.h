@@ -25,11 +25,11 @@ struct sign_in_table {
 };
 
 /* Insert `row`, using up `link` (or NULL). 0; STORE_FULL; STORE_ABSENT: no such link; failures. */
-int sign_in_insert(const struct sign_in_table *table, const struct sign_in *row,
-		   const struct hash *link);
-int sign_in_delete(const struct sign_in_table *table, const struct hash *digest);
-int sign_in_touch(const struct sign_in_table *table, const struct hash *digest);
+[[nodiscard]] int sign_in_insert(const struct sign_in_table *table, const struct sign_in *row,
+				 const struct hash *link);
+[[nodiscard]] int sign_in_delete(const struct sign_in_table *table, const struct hash *digest);
+[[nodiscard]] int sign_in_touch(const struct sign_in_table *table, const struct hash *digest);
 /* Read the sessions, at most table->max. Returns their number. */
-int sign_in_load(const struct sign_in_table *table, struct sign_in *out_rows);
+[[nodiscard]] int sign_in_load(const struct sign_in_table *table, struct sign_in *out_rows);
 
 #endif

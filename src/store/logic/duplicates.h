@@ -5,8 +5,8 @@
 #include "store/logic/ledger.h"
 
 /* Adds the duplicates of `record`, whose attempt totals must be set, and sets is_idempotent. */
-int duplicates_read(struct ledger *ledger, const struct store_operation *record,
-		    bool spans_accounts, struct store_repeats *repeats);
+[[nodiscard]] int duplicates_read(struct ledger *ledger, const struct store_operation *record,
+				  bool spans_accounts, struct store_repeats *repeats);
 
 /* Counts the duplicates in a page of STORE_REQUESTS. */
 int duplicates_count(struct ledger *ledger, struct store_command *command);
@@ -18,6 +18,7 @@ struct duplicates_purge {
 };
 
 /* Preserves the marks of an operation that is about to be deleted. Keys must ascend. */
-int duplicates_before_purge(struct ledger *ledger, int64_t op, struct duplicates_purge *purge);
+[[nodiscard]] int duplicates_before_purge(struct ledger *ledger, int64_t op,
+					  struct duplicates_purge *purge);
 
 #endif

@@ -16,6 +16,6 @@ bool hold_forbids_move(const struct ledger *ledger, const struct store_command *
 /* The fencing token after `last`. It also exceeds those that a restore has lost. */
 uint64_t hold_next_fence(const struct ledger *ledger, uint64_t last);
 
-int hold_acknowledge(struct ledger *ledger, struct store_command *command);
+[[nodiscard]] int hold_acknowledge(struct ledger *ledger, struct store_command *command);
 
 #endif

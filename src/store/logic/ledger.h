@@ -46,11 +46,11 @@ struct ledger {
 /* The entry points. ledger_look() implements engine_kind.look. */
 bool ledger_look(struct ledger *ledger, struct store_command *command);
 /* In a transaction: the command's result. STORE_ROTATE and STORE_ERASE are the engine's own. */
-int ledger_carry_out(struct ledger *ledger, struct store_command *command);
+[[nodiscard]] int ledger_carry_out(struct ledger *ledger, struct store_command *command);
 /* In a transaction, while no process is sending: recover from the last one's end. */
-int ledger_sweep(struct ledger *ledger, uint64_t *out_interrupted);
+[[nodiscard]] int ledger_sweep(struct ledger *ledger, uint64_t *out_interrupted);
 /* The same for one operation whose gateway is gone. */
-int ledger_sweep_one(struct ledger *ledger, int64_t op);
+[[nodiscard]] int ledger_sweep_one(struct ledger *ledger, int64_t op);
 
 /* False: no lock has a queue, so none needs to be read. */
 static inline bool ledger_may_have_lines(const struct ledger *ledger)
@@ -76,21 +76,24 @@ void id_make(int64_t op, int64_t random, struct operation_id *out_id);
  * Read an operation. 0 and *out_record in `mem`; STORE_ABSENT; FAIL_MEMORY (`mem` is full);
  * failures of ledger_step().
  */
-int ledger_read(struct ledger *ledger, int64_t op, struct arena *mem,
-		struct store_operation **out_record);
+[[nodiscard]] int ledger_read(struct ledger *ledger, int64_t op, struct arena *mem,
+			      struct store_operation **out_record);
 /* Stores the flags and budget of a rule, and updates what `record` shows of them. */
-int ledger_put_rule(struct ledger *ledger, struct store_operation *record,
-		    const struct ledger_rule *rule);
+[[nodiscard]] int ledger_put_rule(struct ledger *ledger, struct store_operation *record,
+				  const struct ledger_rule *rule);
 /* The whole id of a key, if it is of `account` (empty: any). 0, STORE_ABSENT. */
-int ledger_id_of(struct ledger *ledger, int64_t op, struct str account,
-		 struct operation_id *out_id);
+[[nodiscard]] int ledger_id_of(struct ledger *ledger, int64_t op, struct str account,
+			       struct operation_id *out_id);
 /* The same, if it has this very id and, unless it is empty, this account. */
-int ledger_read_id(struct ledger *ledger, const struct operation_id *id, struct str account,
-		   struct arena *mem, struct store_operation **out_record);
-int ledger_read_due(struct ledger *ledger, int64_t op, int64_t *out_due_ms);
+[[nodiscard]] int ledger_read_id(struct ledger *ledger, const struct operation_id *id,
+				 struct str account, struct arena *mem,
+				 struct store_operation **out_record);
+[[nodiscard]] int ledger_read_due(struct ledger *ledger, int64_t op, int64_t *out_due_ms);
 /* The first hit of a scan; zeroed if there is none. */
-int ledger_first(struct ledger *ledger, const struct row_scan *scan, struct row_hit *out_hit);
-int ledger_read_answer(struct ledger *ledger, struct arena *mem, struct store_operation *record);
+[[nodiscard]] int ledger_first(struct ledger *ledger, const struct row_scan *scan,
+			       struct row_hit *out_hit);
+[[nodiscard]] int ledger_read_answer(struct ledger *ledger, struct arena *mem,
+				     struct store_operation *record);
 
 /* What a claim was judged by, for carrying it out. */
 struct ledger_plan {
@@ -112,96 +115,110 @@ struct ledger_step {
 bool op_has_rule(int64_t op);
 bool claim_has_rule(const struct store_command *command);
 /* 0; STORE_ABSENT and *out_rule is zeroed, for one without. */
-int ledger_read_rule(struct ledger *ledger, int64_t op, struct ledger_rule *out_rule);
+[[nodiscard]] int ledger_read_rule(struct ledger *ledger, int64_t op, struct ledger_rule *out_rule);
 /* May this claim make an operation? 0, or the outcome that refuses it. Changes nothing. */
-int ledger_judge(struct ledger *ledger, struct store_command *command,
-		 struct ledger_plan *out_plan);
+[[nodiscard]] int ledger_judge(struct ledger *ledger, struct store_command *command,
+			       struct ledger_plan *out_plan);
 /* The first part of that: 0, or STORE_REUSED with the operation that has its identity. */
-int ledger_judge_identity(struct ledger *ledger, struct store_command *command,
-			  struct ledger_plan *plan);
+[[nodiscard]] int ledger_judge_identity(struct ledger *ledger, struct store_command *command,
+					struct ledger_plan *plan);
 /* What its rule knows of a sending that begins. Nothing for one without. */
-int ledger_put_sending(struct ledger *ledger, int64_t op, uint64_t fence, int64_t sent_ms);
+[[nodiscard]] int ledger_put_sending(struct ledger *ledger, int64_t op, uint64_t fence,
+				     int64_t sent_ms);
 /* Carry out what ledger_judge() let through, for the operation that has been inserted. */
-int ledger_begin_rules(struct ledger *ledger, struct store_command *command,
-		       const struct ledger_plan *plan);
+[[nodiscard]] int ledger_begin_rules(struct ledger *ledger, struct store_command *command,
+				     const struct ledger_plan *plan);
 /* All that goes with a change of state: lock and line, budget, request, counts. Whose turn has
  * come is told by command->makes_due. */
-int ledger_follow(struct ledger *ledger, const struct ledger_rule *rule,
-		  const struct ledger_step *step, struct store_command *command);
+[[nodiscard]] int ledger_follow(struct ledger *ledger, const struct ledger_rule *rule,
+				const struct ledger_step *step, struct store_command *command);
 /* The rules of an operation that is there, as command->view. */
-int ledger_view(struct ledger *ledger, const struct store_operation *record,
-		const struct ledger_rule *rule, struct store_command *command);
+[[nodiscard]] int ledger_view(struct ledger *ledger, const struct store_operation *record,
+			      const struct ledger_rule *rule, struct store_command *command);
 
 /* ledger_lock.c */
-int ledger_find_lock(struct ledger *ledger, const struct hash *hash, struct ledger_lock *out_lock);
+[[nodiscard]] int ledger_find_lock(struct ledger *ledger, const struct hash *hash,
+				   struct ledger_lock *out_lock);
 /* Who holds it, or else is first in line, as *out_op; 0: nobody. */
-int ledger_lock_before(struct ledger *ledger, const struct ledger_lock *lock, int64_t *out_op);
+[[nodiscard]] int ledger_lock_before(struct ledger *ledger, const struct ledger_lock *lock,
+				     int64_t *out_op);
 /* It is `op`'s from now on; *out_fence is the new number, which its rule has yet to learn. */
-int ledger_take_lock(struct ledger *ledger, const struct ledger_lock *lock, int64_t op,
-		     int64_t now_ms, uint64_t *out_fence);
-int ledger_free_lock(struct ledger *ledger, int64_t key, int64_t op, bool has_succeeded);
+[[nodiscard]] int ledger_take_lock(struct ledger *ledger, const struct ledger_lock *lock,
+				   int64_t op, int64_t now_ms, uint64_t *out_fence);
+[[nodiscard]] int ledger_free_lock(struct ledger *ledger, int64_t key, int64_t op,
+				   bool has_succeeded);
 /*
  * Only the first in line is due, and only while nobody holds the lock. `joined` is who has just
  * come in with a due time of its own; 0: nobody. *out_makes_due where somebody's turn has come.
  */
-int ledger_order_line(struct ledger *ledger, int64_t key, int64_t joined, int64_t now_ms,
-		      bool *out_makes_due);
+[[nodiscard]] int ledger_order_line(struct ledger *ledger, int64_t key, int64_t joined,
+				    int64_t now_ms, bool *out_makes_due);
 /* The first `limit` of a line, in their order. Returns how many. */
-int ledger_read_line(struct ledger *ledger, int64_t key, struct row_hit *out_hits, int limit);
+[[nodiscard]] int ledger_read_line(struct ledger *ledger, int64_t key, struct row_hit *out_hits,
+				   int limit);
 /* Puts a write with RULE_REQUEUED at the back of the queue, and updates record->due_ms. */
-int ledger_requeue(struct ledger *ledger, int64_t key, struct store_operation *record);
-int ledger_release(struct ledger *ledger, struct store_command *command);
+[[nodiscard]] int ledger_requeue(struct ledger *ledger, int64_t key,
+				 struct store_operation *record);
+[[nodiscard]] int ledger_release(struct ledger *ledger, struct store_command *command);
 
 /* ledger_budget.c */
 
 /* 0, and out_budget->key is 0 where there is none. */
-int ledger_find_budget(struct ledger *ledger, const struct hash *hash, int64_t now_ms,
-		       struct ledger_budget *out_budget);
+[[nodiscard]] int ledger_find_budget(struct ledger *ledger, const struct hash *hash, int64_t now_ms,
+				     struct ledger_budget *out_budget);
 /* After a replaced response: gives the budget of `record` the ID in move->opens. */
-int ledger_rename_budget(struct ledger *ledger, const struct store_move *move,
-			 const struct ledger_rule *rule, const struct store_operation *record);
+[[nodiscard]] int ledger_rename_budget(struct ledger *ledger, const struct store_move *move,
+				       const struct ledger_rule *rule,
+				       const struct store_operation *record);
 /* By the step that completes its opener. Does nothing where it is open already. */
-int ledger_open_budget(struct ledger *ledger, const struct hash *hash,
-		       const struct ledger_rule *rule, const struct ledger_step *step);
+[[nodiscard]] int ledger_open_budget(struct ledger *ledger, const struct hash *hash,
+				     const struct ledger_rule *rule,
+				     const struct ledger_step *step);
 
 /* ledger_errand.c */
-int ledger_take(struct ledger *ledger, struct store_command *command);
-int ledger_due(struct ledger *ledger, struct store_command *command);
-int ledger_postpone(struct ledger *ledger, struct store_command *command);
+[[nodiscard]] int ledger_take(struct ledger *ledger, struct store_command *command);
+[[nodiscard]] int ledger_due(struct ledger *ledger, struct store_command *command);
+[[nodiscard]] int ledger_postpone(struct ledger *ledger, struct store_command *command);
 /* Is anything due for this take or look? Sets command->due_ms. 1 yes, 0 no, < 0. */
-int ledger_has_errand(struct ledger *ledger, struct store_command *command);
-int ledger_put_request(struct ledger *ledger, int64_t op, const struct store_request *request);
-int ledger_read_request(struct ledger *ledger, int64_t op, struct arena *mem,
-			struct store_request *out_request);
+[[nodiscard]] int ledger_has_errand(struct ledger *ledger, struct store_command *command);
+[[nodiscard]] int ledger_put_request(struct ledger *ledger, int64_t op,
+				     const struct store_request *request);
+[[nodiscard]] int ledger_read_request(struct ledger *ledger, int64_t op, struct arena *mem,
+				      struct store_request *out_request);
 
 /* ledger_approval.c */
 /* 0; STORE_ABSENT. *out_agreed is the fingerprint that was agreed to. */
-int ledger_read_approval(struct ledger *ledger, int64_t op, struct arena *mem, bool with_shown,
-			 struct store_approval *out_approval, struct hash *out_agreed);
+[[nodiscard]] int ledger_read_approval(struct ledger *ledger, int64_t op, struct arena *mem,
+				       bool with_shown, struct store_approval *out_approval,
+				       struct hash *out_agreed);
 /* The question of `record`, as command->question; all zero where it has none and the command could
  * be taken to. */
-int ledger_tell_approval(struct ledger *ledger, const struct store_operation *record,
-			 struct store_command *command);
+[[nodiscard]] int ledger_tell_approval(struct ledger *ledger, const struct store_operation *record,
+				       struct store_command *command);
 /* plan->asks: does this claim's operation wait for people? command->question is it. */
-int ledger_judge_asking(struct ledger *ledger, struct store_command *command,
-			struct ledger_plan *plan);
-int ledger_begin_approval(struct ledger *ledger, struct store_command *command);
+[[nodiscard]] int ledger_judge_asking(struct ledger *ledger, struct store_command *command,
+				      struct ledger_plan *plan);
+[[nodiscard]] int ledger_begin_approval(struct ledger *ledger, struct store_command *command);
 /* What a change of state does to a question that was not answered by it. */
-int ledger_follow_approval(struct ledger *ledger, const struct ledger_step *step);
-int ledger_answer(struct ledger *ledger, struct store_command *command); /* approve, deny */
-int ledger_ask_again(struct ledger *ledger, struct store_command *command);
-int ledger_lapse(struct ledger *ledger, struct store_command *command);
+[[nodiscard]] int ledger_follow_approval(struct ledger *ledger, const struct ledger_step *step);
+[[nodiscard]] int ledger_answer(struct ledger *ledger,
+				struct store_command *command); /* approve, deny */
+[[nodiscard]] int ledger_ask_again(struct ledger *ledger, struct store_command *command);
+[[nodiscard]] int ledger_lapse(struct ledger *ledger, struct store_command *command);
 /* Is anything over? Sets command->due_ms. 1 yes, 0 no, < 0. */
-int ledger_has_lapsed(struct ledger *ledger, struct store_command *command);
+[[nodiscard]] int ledger_has_lapsed(struct ledger *ledger, struct store_command *command);
 
 /* ledger_notice.c: a claim whose question is told of; what has come about with it since. */
-int ledger_begin_notices(struct ledger *ledger, const struct store_command *command);
-int ledger_add_notice(struct ledger *ledger, int64_t op, enum notice_event event, int64_t now_ms);
-int ledger_noticed(struct ledger *ledger, struct store_command *command);
+[[nodiscard]] int ledger_begin_notices(struct ledger *ledger, const struct store_command *command);
+[[nodiscard]] int ledger_add_notice(struct ledger *ledger, int64_t op, enum notice_event event,
+				    int64_t now_ms);
+[[nodiscard]] int ledger_noticed(struct ledger *ledger, struct store_command *command);
 /* After a change of `record`; does nothing unless it is unknown and blocks something. */
-int ledger_notify_unknown(struct ledger *ledger, const struct store_operation *record);
-int ledger_notify_unfinished(struct ledger *ledger, const struct store_operation *record);
-int ledger_notify_hold(struct ledger *ledger);
+[[nodiscard]] int ledger_notify_unknown(struct ledger *ledger,
+					const struct store_operation *record);
+[[nodiscard]] int ledger_notify_unfinished(struct ledger *ledger,
+					   const struct store_operation *record);
+[[nodiscard]] int ledger_notify_hold(struct ledger *ledger);
 /* Sets blocks_nothing of a listed one. `row` has its operation's updated_ms and origin.flags. */
 void ledger_describe_notice(const struct ledger *ledger, struct store_notice *notice,
 			    struct store_operation *row);
@@ -212,14 +229,15 @@ void blocking_start(struct store_operation *record, const struct store_claim *cl
 int64_t blocking_expiry_ms(const struct store_operation *record);
 bool ledger_blocks_nothing(const struct ledger *ledger, const struct store_operation *record);
 /* Sets has_tool_error from its stored response. */
-int ledger_read_tool_error(struct ledger *ledger, struct store_operation *record);
+[[nodiscard]] int ledger_read_tool_error(struct ledger *ledger, struct store_operation *record);
 /* The condition of filter_blocking. store/postgres/search.c has it in SQL too. */
 bool ledger_may_need_operator(const struct ledger *ledger, const struct store_operation *record);
 /*
  * Sets or clears the mark of record_is_stalled(), in the stored row and in `record`, of which only
  * the ID is read. The mark outlasts changes of state.
  */
-int ledger_set_stalled(struct ledger *ledger, struct store_operation *record, bool is_stalled);
+[[nodiscard]] int ledger_set_stalled(struct ledger *ledger, struct store_operation *record,
+				     bool is_stalled);
 /* Counts the next unknown operation, of which the key and the fields above are set. False: the page
  * is full. */
 bool ledger_survey_add(struct ledger *ledger, struct store_survey *survey,
@@ -227,132 +245,143 @@ bool ledger_survey_add(struct ledger *ledger, struct store_survey *survey,
 
 /* ledger_preview.c */
 /* Does nothing if `preview` is empty or `record` is not unknown. */
-int ledger_put_preview(struct ledger *ledger, const struct store_operation *record,
-		       struct str preview);
-int ledger_preview(struct ledger *ledger, const struct store_command *command);
-int ledger_read_preview(struct ledger *ledger, struct store_command *find, int64_t op);
+[[nodiscard]] int ledger_put_preview(struct ledger *ledger, const struct store_operation *record,
+				     struct str preview);
+[[nodiscard]] int ledger_preview(struct ledger *ledger, const struct store_command *command);
+[[nodiscard]] int ledger_read_preview(struct ledger *ledger, struct store_command *find,
+				      int64_t op);
 /* Sets lacks_preview of a claim that ended with `result`. Returns that, or a failure. */
-int ledger_check_preview(struct ledger *ledger, struct store_command *claim, int result);
+[[nodiscard]] int ledger_check_preview(struct ledger *ledger, struct store_command *claim,
+				       int result);
 
 /* ledger_history.c */
-int ledger_read_oldest(struct ledger *ledger, int64_t *out_ms);
-int ledger_requests(struct ledger *ledger, struct store_command *command);
+[[nodiscard]] int ledger_read_oldest(struct ledger *ledger, int64_t *out_ms);
+[[nodiscard]] int ledger_requests(struct ledger *ledger, struct store_command *command);
 /* Sets record->repeats, in command->mem. The totals of its attempts must be set. */
-int ledger_read_repeats(struct ledger *ledger, const struct store_command *command,
-			struct store_operation *record);
+[[nodiscard]] int ledger_read_repeats(struct ledger *ledger, const struct store_command *command,
+				      struct store_operation *record);
 
 /* ledger_claim.c */
-int ledger_claim(struct ledger *ledger, struct store_command *command, bool only_look,
-		 bool *out_changes);
+[[nodiscard]] int ledger_claim(struct ledger *ledger, struct store_command *command, bool only_look,
+			       bool *out_changes);
 
 /* ledger_correction.c */
 /* Does the claim take over the key of `record`, which is that key's newest operation? */
 bool claim_corrects(const struct store_command *claim, const struct store_operation *record);
 /* For a claim that met `record`: claim.predecessors, and the responses that a correction needs. */
-int ledger_read_corrected(struct ledger *ledger, struct store_command *command,
-			  struct store_operation *record);
+[[nodiscard]] int ledger_read_corrected(struct ledger *ledger, struct store_command *command,
+					struct store_operation *record);
 /* ledger_check_origin() for each earlier form of a corrected request. */
-int ledger_check_corrected_origins(struct ledger *ledger, struct store_command *command);
+[[nodiscard]] int ledger_check_corrected_origins(struct ledger *ledger,
+						 struct store_command *command);
 /* Sets record->is_corrected. */
-int ledger_read_is_corrected(struct ledger *ledger, struct store_operation *record);
+[[nodiscard]] int ledger_read_is_corrected(struct ledger *ledger, struct store_operation *record);
 /* Replaces a refused *record by the newest operation of its key, keeping its origin. */
-int ledger_read_successor(struct ledger *ledger, struct arena *mem,
-			  struct store_operation **record);
+[[nodiscard]] int ledger_read_successor(struct ledger *ledger, struct arena *mem,
+					struct store_operation **record);
 
 /* ledger_shared_key.c */
 /* Before ledger_check_origin(). `own` is the operation that the claim picks up; or NULL. */
 void key_sharing_begin(struct store_command *claim, const struct store_operation *own);
 /* 1: the upstream will deduplicate the claim and `other`, which has its origin; 0: it may not. */
-int ledger_share_key(struct ledger *ledger, struct store_command *claim,
-		     const struct store_operation *other);
+[[nodiscard]] int ledger_share_key(struct ledger *ledger, struct store_command *claim,
+				   const struct store_operation *other);
 /* Gives a new operation the key and the time that its claim shares. 0, FAIL_MEMORY. */
-int key_sharing_apply(const struct store_command *claim, struct store_operation *record);
+[[nodiscard]] int key_sharing_apply(const struct store_command *claim,
+				    struct store_operation *record);
 
 /* keys/origin.c and ledger_credential.c */
 /* Sets only answer.status, and only of a failed or queued operation. */
-int ledger_read_status(struct ledger *ledger, struct store_operation *record);
+[[nodiscard]] int ledger_read_status(struct ledger *ledger, struct store_operation *record);
 
 /* 0; STORE_CREDENTIAL_CHANGED. *out_is_repeated: an older operation has this origin. */
-int ledger_check_origin(struct ledger *ledger, struct store_command *claim, bool *out_is_repeated);
+[[nodiscard]] int ledger_check_origin(struct ledger *ledger, struct store_command *claim,
+				      bool *out_is_repeated);
 /* What `token` stands for under command->legacy_account: 0 and *out_op; STORE_ABSENT. */
-int ledger_find_legacy(struct ledger *ledger, const struct store_command *command, struct str token,
-		       int64_t *out_op);
+[[nodiscard]] int ledger_find_legacy(struct ledger *ledger, const struct store_command *command,
+				     struct str token, int64_t *out_op);
 /* The newest operation that counts in caller.legacy_account; 0: none does. */
 int64_t ledger_last_legacy_op(const struct ledger *ledger, const struct store_command *command);
 /* ledger_read_id() under the command's account, then under its legacy account. */
-int ledger_read_own(struct ledger *ledger, const struct store_command *command,
-		    const struct operation_id *id, struct store_operation **out_record);
+[[nodiscard]] int ledger_read_own(struct ledger *ledger, const struct store_command *command,
+				  const struct operation_id *id,
+				  struct store_operation **out_record);
 /*
  * Apply command->credentials to a record whose response has been read. Outside a transaction, pass
  * `out_changes`: nothing is written, and it is set if a transaction is needed.
  */
-int ledger_renew_credentials(struct ledger *ledger, struct store_command *command,
-			     struct store_operation *record, bool *out_changes);
+[[nodiscard]] int ledger_renew_credentials(struct ledger *ledger, struct store_command *command,
+					   struct store_operation *record, bool *out_changes);
 
 /* ledger_attempt.c */
 /* Write attempt `n`, one more than there are. */
-int ledger_add_attempt(struct ledger *ledger, int64_t op, uint32_t n, int64_t at_ms,
-		       const struct store_attempt *attempt);
+[[nodiscard]] int ledger_add_attempt(struct ledger *ledger, int64_t op, uint32_t n, int64_t at_ms,
+				     const struct store_attempt *attempt);
 /* How attempt `n` ended. None of 0, or of one that is no longer kept, is no failure. */
-int ledger_end_attempt(struct ledger *ledger, int64_t op, uint32_t n, enum outcome outcome);
-int ledger_count_attempts(struct ledger *ledger, struct store_operation *record);
-int ledger_note(struct ledger *ledger, struct store_command *command);
-int ledger_amend(struct ledger *ledger, struct store_command *command);
+[[nodiscard]] int ledger_end_attempt(struct ledger *ledger, int64_t op, uint32_t n,
+				     enum outcome outcome);
+[[nodiscard]] int ledger_count_attempts(struct ledger *ledger, struct store_operation *record);
+[[nodiscard]] int ledger_note(struct ledger *ledger, struct store_command *command);
+[[nodiscard]] int ledger_amend(struct ledger *ledger, struct store_command *command);
 
 /* ledger_change.c */
 /* The operation that is named, as it stands, with its answer. */
-int ledger_read_whole(struct ledger *ledger, const struct store_command *command,
-		      struct store_operation **out_record);
+[[nodiscard]] int ledger_read_whole(struct ledger *ledger, const struct store_command *command,
+				    struct store_operation **out_record);
 /* Record an attempt if there is one, as the newest. */
-int ledger_record_attempt(struct ledger *ledger, struct store_operation *record,
-			  const struct store_attempt *attempt);
-int ledger_settle(struct ledger *ledger, struct store_command *command);
-int ledger_move(struct ledger *ledger, struct store_command *command);
+[[nodiscard]] int ledger_record_attempt(struct ledger *ledger, struct store_operation *record,
+					const struct store_attempt *attempt);
+[[nodiscard]] int ledger_settle(struct ledger *ledger, struct store_command *command);
+[[nodiscard]] int ledger_move(struct ledger *ledger, struct store_command *command);
 /* Write what record_move() made of a record. */
-int ledger_update(struct ledger *ledger, const struct store_operation *record);
+[[nodiscard]] int ledger_update(struct ledger *ledger, const struct store_operation *record);
 
 /* ledger_find.c */
-int ledger_read_summary(struct ledger *ledger, struct arena *mem, struct store_operation *record);
+[[nodiscard]] int ledger_read_summary(struct ledger *ledger, struct arena *mem,
+				      struct store_operation *record);
 struct vault_place summary_place(int64_t op);
 /* Appends a row, whose response is still as stored, to a STORE_LIST with responses. */
-int ledger_list_response(struct ledger *ledger, struct store_command *command,
-			 struct store_operation *row, bool is_sealed);
+[[nodiscard]] int ledger_list_response(struct ledger *ledger, struct store_command *command,
+				       struct store_operation *row, bool is_sealed);
 /* Appends an operation to the page of a STORE_LIST, unless it is gone. */
-int ledger_list_add(struct ledger *ledger, struct store_command *command, int64_t op);
+[[nodiscard]] int ledger_list_add(struct ledger *ledger, struct store_command *command, int64_t op);
 /* `out_changes`: as in ledger_renew_credentials(). */
-int ledger_find(struct ledger *ledger, struct store_command *command, bool *out_changes);
+[[nodiscard]] int ledger_find(struct ledger *ledger, struct store_command *command,
+			      bool *out_changes);
 
 /* ledger_seal.c: columns that are sealed by the vault. */
 enum { SEALED_TEXTS_MAX = 4 };
 /* Seal so many texts as one. 0, and *out_sealed lasts until the next; FAIL_UNPLANNED. */
-int ledger_seal(struct ledger *ledger, struct vault_place place, const struct str *texts,
-		size_t count, struct str *out_sealed);
+[[nodiscard]] int ledger_seal(struct ledger *ledger, struct vault_place place,
+			      const struct str *texts, size_t count, struct str *out_sealed);
 /* 0 and so many texts in `mem`; FAIL_MEMORY; FAIL_UNPLANNED: it is not what was sealed there. */
-int ledger_unseal(struct ledger *ledger, struct vault_place place, struct str sealed,
-		  struct arena *mem, struct str *out_texts, size_t count);
+[[nodiscard]] int ledger_unseal(struct ledger *ledger, struct vault_place place, struct str sealed,
+				struct arena *mem, struct str *out_texts, size_t count);
 /* The same for a single text, which stays in clear without a vault. */
-int ledger_seal_text(struct ledger *ledger, struct vault_place place, struct str text,
-		     struct stored_text *out_stored);
-int ledger_unseal_text(struct ledger *ledger, struct vault_place place, struct stored_text stored,
-		       struct arena *mem, struct str *out_text);
+[[nodiscard]] int ledger_seal_text(struct ledger *ledger, struct vault_place place, struct str text,
+				   struct stored_text *out_stored);
+[[nodiscard]] int ledger_unseal_text(struct ledger *ledger, struct vault_place place,
+				     struct stored_text stored, struct arena *mem,
+				     struct str *out_text);
 struct vault_place probe_place(int64_t op);
 struct vault_place shown_place(int64_t op);
 struct vault_place document_place(const struct store_document *document);
 
 /* path_secrets.c. Each replaces a text that has a secret with a copy in `mem`. 0, FAIL_MEMORY. */
-int ledger_encrypt_path(struct ledger *ledger, struct arena *mem, struct str *path);
-int ledger_decrypt_path(struct ledger *ledger, struct arena *mem, struct str *path);
-int ledger_decrypt_paths(struct ledger *ledger, struct arena *mem, struct store_operation *record);
+[[nodiscard]] int ledger_encrypt_path(struct ledger *ledger, struct arena *mem, struct str *path);
+[[nodiscard]] int ledger_decrypt_path(struct ledger *ledger, struct arena *mem, struct str *path);
+[[nodiscard]] int ledger_decrypt_paths(struct ledger *ledger, struct arena *mem,
+				       struct store_operation *record);
 /* As rows->operation_put(), for a record whose paths are decrypted. */
-int ledger_put_operation(struct ledger *ledger, const struct store_operation *record);
+[[nodiscard]] int ledger_put_operation(struct ledger *ledger, const struct store_operation *record);
 
 /* ledger_document.c */
-int ledger_put_document(struct ledger *ledger, const struct store_document *document);
-int ledger_keep(struct ledger *ledger, struct store_command *command);
-int ledger_drop(struct ledger *ledger, const struct store_command *command);
+[[nodiscard]] int ledger_put_document(struct ledger *ledger, const struct store_document *document);
+[[nodiscard]] int ledger_keep(struct ledger *ledger, struct store_command *command);
+[[nodiscard]] int ledger_drop(struct ledger *ledger, const struct store_command *command);
 
 /* ledger_purge.c */
-int ledger_purge(struct ledger *ledger, struct store_command *command);
+[[nodiscard]] int ledger_purge(struct ledger *ledger, struct store_command *command);
 
 /* ledger_audit.c */
 enum {
@@ -378,43 +407,46 @@ struct ledger_said {
 };
 
 /* Append an entry. 0, or a failure that ends the transaction. */
-int ledger_say(struct ledger *ledger, const struct ledger_said *said);
+[[nodiscard]] int ledger_say(struct ledger *ledger, const struct ledger_said *said);
 
 /* What is told of each change. As ledger_say(). */
-int ledger_say_claim(struct ledger *ledger, const struct store_command *command,
-		     const struct store_operation *record, enum operation_state from);
-int ledger_say_settled(struct ledger *ledger, const struct store_command *command,
-		       const struct store_operation *record, enum operation_state from);
-int ledger_say_moved(struct ledger *ledger, const struct store_command *command,
-		     const struct store_operation *record, enum operation_state from);
-int ledger_say_taken(struct ledger *ledger, const struct store_errand *errand,
-		     const struct store_attempt *attempt);
-int ledger_say_outdated(struct ledger *ledger, const struct store_operation *record);
-int ledger_say_resumed(struct ledger *ledger, const struct store_command *command,
-		       const struct store_operation *record);
-int ledger_say_released(struct ledger *ledger, const struct store_command *command,
-			const struct store_operation *record);
-int ledger_say_stopped(struct ledger *ledger, const struct store_command *command,
-		       const struct store_operation *record);
-int ledger_say_erased(struct ledger *ledger, const struct store_command *command,
-		      const struct store_operation *record);
-int ledger_say_amended(struct ledger *ledger, const struct store_command *command,
-		       const struct store_operation *record);
+[[nodiscard]] int ledger_say_claim(struct ledger *ledger, const struct store_command *command,
+				   const struct store_operation *record, enum operation_state from);
+[[nodiscard]] int ledger_say_settled(struct ledger *ledger, const struct store_command *command,
+				     const struct store_operation *record,
+				     enum operation_state from);
+[[nodiscard]] int ledger_say_moved(struct ledger *ledger, const struct store_command *command,
+				   const struct store_operation *record, enum operation_state from);
+[[nodiscard]] int ledger_say_taken(struct ledger *ledger, const struct store_errand *errand,
+				   const struct store_attempt *attempt);
+[[nodiscard]] int ledger_say_outdated(struct ledger *ledger, const struct store_operation *record);
+[[nodiscard]] int ledger_say_resumed(struct ledger *ledger, const struct store_command *command,
+				     const struct store_operation *record);
+[[nodiscard]] int ledger_say_released(struct ledger *ledger, const struct store_command *command,
+				      const struct store_operation *record);
+[[nodiscard]] int ledger_say_stopped(struct ledger *ledger, const struct store_command *command,
+				     const struct store_operation *record);
+[[nodiscard]] int ledger_say_erased(struct ledger *ledger, const struct store_command *command,
+				    const struct store_operation *record);
+[[nodiscard]] int ledger_say_amended(struct ledger *ledger, const struct store_command *command,
+				     const struct store_operation *record);
 /* A question that is asked (stand waits, and `answer` NULL), answered, or over. */
-int ledger_say_approval(struct ledger *ledger, const struct store_command *answer,
-			const struct store_operation *record, const struct store_approval *approval,
-			enum operation_state from);
-int ledger_say_noted(struct ledger *ledger, const struct store_command *command,
-		     const struct store_operation *record);
+[[nodiscard]] int ledger_say_approval(struct ledger *ledger, const struct store_command *answer,
+				      const struct store_operation *record,
+				      const struct store_approval *approval,
+				      enum operation_state from);
+[[nodiscard]] int ledger_say_noted(struct ledger *ledger, const struct store_command *command,
+				   const struct store_operation *record);
 /* Nothing where it has no event. */
-int ledger_say_administration(struct ledger *ledger,
-			      const struct store_administration *administration);
+[[nodiscard]] int ledger_say_administration(struct ledger *ledger,
+					    const struct store_administration *administration);
 /* What was running when the last owner stopped: one entry an operation. */
-int ledger_say_lost(struct ledger *ledger, const struct store_operation *record);
+[[nodiscard]] int ledger_say_lost(struct ledger *ledger, const struct store_operation *record);
 
 /* Reads `op` if it still has its business key, which must be `identity` unless that is NULL.
  * 0; STORE_ABSENT; a failure. */
-int ledger_read_owner(struct ledger *ledger, const struct store_command *command, int64_t op,
-		      const struct hash *identity, struct store_operation **out_record);
+[[nodiscard]] int ledger_read_owner(struct ledger *ledger, const struct store_command *command,
+				    int64_t op, const struct hash *identity,
+				    struct store_operation **out_record);
 
 #endif

@@ -8,11 +8,12 @@
 #include "store/logic/ledger.h"
 
 /* 1 if the operation is another task's; 0, also for NULL; or a failure. */
-int task_access_is_denied(struct ledger *ledger, const struct store_command *command,
-			  const struct store_operation *record);
+[[nodiscard]] int task_access_is_denied(struct ledger *ledger, const struct store_command *command,
+					const struct store_operation *record);
 
 /* Sets caller.met_other_task after a claim. Returns `result`, or a failure. */
-int task_access_check_claim(struct ledger *ledger, struct store_command *claim, int result);
+[[nodiscard]] int task_access_check_claim(struct ledger *ledger, struct store_command *claim,
+					  int result);
 
 /* Removes the labels of other tasks' requests from the attempts that a find has read. */
 void task_access_hide_labels(struct store_command *find);

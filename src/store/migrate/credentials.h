@@ -20,6 +20,6 @@ struct stored_credentials {
 };
 
 /* Blocks. 0, or a failure. */
-int stored_credentials_read(struct stored_credentials *credentials);
+[[nodiscard]] int stored_credentials_read(struct stored_credentials *credentials);
 
 #endif

@@ -40,23 +40,23 @@ struct copy {
 /* Declare bigint and bytea columns, separated by commas, or one boolean column. */
 void copy_columns(struct copy *copy, const char *names);
 void copy_boolean_column(struct copy *copy, const char *name);
-int copy_row(struct copy *copy, const struct pg_value *values);
+[[nodiscard]] int copy_row(struct copy *copy, const struct pg_value *values);
 /* Unless `r` is a failure, write the rest and read the table back to compare it. Frees `copy`. */
-int copy_finish(struct copy *copy, int r);
+[[nodiscard]] int copy_finish(struct copy *copy, int r);
 
 /* tables.c */
 /* Visit each row of a query on SQLite. */
-int migrate_each(struct migration *migration, const char *sql,
-		 int (*visit)(void *context, sqlite3_stmt *row), void *context);
-int migrate_tables(struct migration *migration);
+[[nodiscard]] int migrate_each(struct migration *migration, const char *sql,
+			       int (*visit)(void *context, sqlite3_stmt *row), void *context);
+[[nodiscard]] int migrate_tables(struct migration *migration);
 
 /* operations.c */
-int migrate_operations(struct migration *migration);
+[[nodiscard]] int migrate_operations(struct migration *migration);
 
 /* audit_log.c */
-int migrate_check_audit_log(struct migration *migration);
+[[nodiscard]] int migrate_check_audit_log(struct migration *migration);
 /* Begin the transaction of the copy, by storing the log's tip. It ends with audit_commit(). */
-int migrate_begin(struct migration *migration);
-int migrate_audit_log(struct migration *migration);
+[[nodiscard]] int migrate_begin(struct migration *migration);
+[[nodiscard]] int migrate_audit_log(struct migration *migration);
 
 #endif

@@ -14,7 +14,7 @@ struct migration_report {
 };
 
 /* Shows progress on a terminal. 0, or a failure and `why`, which never contains the password. */
-int store_migrate(const struct cluster_options *options, struct migration_report *out_report,
-		  char *why, size_t why_size);
+[[nodiscard]] int store_migrate(const struct cluster_options *options,
+				struct migration_report *out_report, char *why, size_t why_size);
 
 #endif

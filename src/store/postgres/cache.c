@@ -216,6 +216,6 @@ int pg_write(struct ledger *ledger, const char *sql, const struct pg_value *para
 	pg->has_written = true;
 	pg_send(&pg->writer.db, sql, parameters);
 	if (pg->writer.db.queued_bytes > QUEUED_BYTES_MAX)
-		pg_wait(&pg->writer.db);
+		(void)pg_wait(&pg->writer.db); /* the commit reports a failure */
 	return 0;
 }

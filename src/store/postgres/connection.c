@@ -413,7 +413,7 @@ void pg_rollback(struct pg_connection *db)
 	if (!db->is_in_transaction)
 		return;
 	db->is_in_transaction = false;
-	pg_wait(db);
+	(void)pg_wait(db);
 	pg_send(db, "ROLLBACK", NULL);
 	if (pg_wait(db) < 0)
 		pg_disconnect(db);

@@ -40,24 +40,25 @@ struct pg_connection {
 };
 
 /* Connect to the primary, unless connected. FAIL_CONFIG: bad URL or old server; FAIL_STORE. */
-int pg_connect(struct pg_connection *db, const char *url);
+[[nodiscard]] int pg_connect(struct pg_connection *db, const char *url);
 void pg_disconnect(struct pg_connection *db);
 
 /* Queue a statement. `parameters` (or NULL) are copied. Failures surface in the next wait. */
 void pg_send(struct pg_connection *db, const char *sql, const struct pg_value *parameters);
 void pg_send_read(struct pg_connection *db, const char *sql, const struct pg_value *parameters,
 		  pg_reader *reader, void *context);
-int pg_wait(struct pg_connection *db);
+[[nodiscard]] int pg_wait(struct pg_connection *db);
 /* Fail the current statements or transaction, unless they have failed. Returns the failure. */
 int pg_fail(struct pg_connection *db, int failure, const char *message);
 
 /* Send and wait. Returns the number of rows in db->rows; see pg_read(). */
-int pg_query(struct pg_connection *db, const char *sql, const struct pg_value *parameters);
+[[nodiscard]] int pg_query(struct pg_connection *db, const char *sql,
+			   const struct pg_value *parameters);
 /* The same, reading the first row into `columns` (or NULL). 0, STORE_ABSENT or a failure. */
-int pg_get(struct pg_connection *db, const char *sql, const struct pg_value *parameters,
-	   const struct pg_value *columns);
+[[nodiscard]] int pg_get(struct pg_connection *db, const char *sql,
+			 const struct pg_value *parameters, const struct pg_value *columns);
 /* Run several statements without parameters or a timeout. */
-int pg_script(struct pg_connection *db, const char *sql);
+[[nodiscard]] int pg_script(struct pg_connection *db, const char *sql);
 
 /*
  * Queue BEGIN, with synchronous commit, a lock timeout of 2 s and an idle timeout of 5 s. Every
@@ -65,7 +66,7 @@ int pg_script(struct pg_connection *db, const char *sql);
  */
 void pg_begin(struct pg_connection *db);
 /* 0: durable and replicated. FAIL_UNCERTAIN: unknown, and disconnected. Otherwise rolled back. */
-int pg_commit(struct pg_connection *db);
+[[nodiscard]] int pg_commit(struct pg_connection *db);
 void pg_rollback(struct pg_connection *db);
 
 #endif

@@ -129,7 +129,7 @@ static void engine_prefetch(struct engine *engine, const struct store_command *f
 	}
 	for (; first; first = first->next)
 		pg_want_command(pg, first);
-	pg_load(pg);
+	(void)pg_load(pg); /* each command meets a failure itself */
 }
 
 /* If one of these changes nothing, it has found no work and has nothing to report. */

@@ -20,14 +20,15 @@ struct pg_intake_row {
  * Read up to `limit` due rows, oldest first, and stop after the one that reaches `body_bytes`.
  * Strings live in `mem`. Returns how many fitted, or a failure.
  */
-int pg_intake_read_due(struct pg_connection *db, int limit, size_t body_bytes, struct arena *mem,
-		       struct pg_intake_row *out_rows);
+[[nodiscard]] int pg_intake_read_due(struct pg_connection *db, int limit, size_t body_bytes,
+				     struct arena *mem, struct pg_intake_row *out_rows);
 
 /* Delete up to `limit` expired rows from each table of the SQL functions. 1: more may be due. */
-int pg_intake_purge(struct pg_connection *db, int limit);
+[[nodiscard]] int pg_intake_purge(struct pg_connection *db, int limit);
 
 /* Apply a claim whose `intake` is set. STORE_LOST: another gateway has the row, or had it. */
-int pg_intake_claim(struct pg_connection *db, struct ledger *ledger, struct store_command *command);
+[[nodiscard]] int pg_intake_claim(struct pg_connection *db, struct ledger *ledger,
+				  struct store_command *command);
 
 /* These queue an update in the caller's transaction. `problem` is a JSON document. */
 void pg_intake_accept(struct pg_connection *db, int64_t row, const struct operation_id *id);

@@ -93,7 +93,7 @@ static inline union pg_key pg_number(int64_t number)
 }
 
 /* cache.c. Running out of memory fails the transaction. */
-int pg_cache_init(struct pg_ledger *pg);
+[[nodiscard]] int pg_cache_init(struct pg_ledger *pg);
 void pg_cache_clear(struct pg_ledger *pg);
 void pg_cache_fini(struct pg_ledger *pg);
 /* The entry, or NULL. */
@@ -101,7 +101,7 @@ void *pg_cached(struct pg_ledger *pg, enum pg_table table, union pg_key key);
 /* The entry, added as not loaded if necessary. NULL: out of memory. */
 void *pg_entry(struct pg_ledger *pg, enum pg_table table, union pg_key key);
 /* Mark a locked or new row for writing, and copy its strings. */
-int pg_put(struct pg_ledger *pg, struct pg_row *row);
+[[nodiscard]] int pg_put(struct pg_ledger *pg, struct pg_row *row);
 /* The same where no string has changed. */
 void pg_touch(struct pg_ledger *pg, struct pg_row *row);
 void pg_collect(struct pg_ledger *pg, enum pg_list list, const void *key);
@@ -114,7 +114,7 @@ int pg_write(struct ledger *ledger, const char *sql, const struct pg_value *para
 /* Include a row in the next pg_load(). False: that is not necessary. */
 bool pg_want(struct pg_ledger *pg, enum pg_table table, union pg_key key, bool locks);
 /* One round trip for everything that is wanted or collected, if anything is. */
-int pg_load(struct pg_ledger *pg);
+[[nodiscard]] int pg_load(struct pg_ledger *pg);
 /* The row; NULL and *r is STORE_ABSENT, FAIL_BUSY or another failure. */
 void *pg_fetch(struct pg_ledger *pg, enum pg_table table, union pg_key key, int *r);
 /* The same, marked for writing. If the row is gone, NULL and *r is 0. */
@@ -122,7 +122,7 @@ void *pg_change(struct ledger *ledger, enum pg_table table, int64_t key, int *r)
 /* Asks for the TABLE_RUN entry of this document, with its lock. Returns its key. */
 union pg_key pg_want_run(struct pg_ledger *pg, struct str name);
 /* Lock something that has no row. 0, FAIL_BUSY or another failure. */
-int pg_lock_topic(struct pg_ledger *pg, struct str kind, struct str name);
+[[nodiscard]] int pg_lock_topic(struct pg_ledger *pg, struct str kind, struct str name);
 
 /* prefetch.c */
 void pg_want_command(struct pg_ledger *pg, const struct store_command *command);
@@ -135,19 +135,19 @@ void pg_want_link(struct pg_ledger *pg, int64_t op);
 union pg_key pg_token_name(const struct pg_ledger *pg, struct str account, struct str token);
 union pg_key pg_hash_name(const struct pg_ledger *pg, enum token_kind kind,
 			  const struct hash *hash);
-int pg_name_put(struct pg_ledger *pg, union pg_key name, int64_t op);
+[[nodiscard]] int pg_name_put(struct pg_ledger *pg, union pg_key name, int64_t op);
 void pg_name_delete(struct pg_ledger *pg, union pg_key name, int64_t op);
 
 /* writer.c */
 /* Connect, and fence off earlier connections. *out_is_same: the writer row was still ours. */
-int pg_attach(struct pg_ledger *pg, bool *out_is_same);
+[[nodiscard]] int pg_attach(struct pg_ledger *pg, bool *out_is_same);
 /* At start-up. If every row is taken, wait until the leases of dead gateways have expired. */
-int pg_attach_first(struct pg_ledger *pg);
+[[nodiscard]] int pg_attach_first(struct pg_ledger *pg);
 void pg_send_read_counters(struct pg_ledger *pg);
 void pg_send_advance(struct pg_ledger *pg);
 
 /* sweep.c: recover one page of dead gateways' work. Returns how many operations changed. */
-int pg_sweep(struct pg_ledger *pg, uint64_t *out_interrupted);
+[[nodiscard]] int pg_sweep(struct pg_ledger *pg, uint64_t *out_interrupted);
 void pg_resume_polling(struct pg_ledger *pg);
 
 /* Each file fills in its part of the row interface. */
@@ -159,19 +159,21 @@ void pg_scan_rows(struct row_ops *rows);
 void pg_list_rows(struct row_ops *rows);
 
 struct pg_operation *pg_operation(struct ledger *ledger, int64_t op, int *r);
-int pg_remove_answer(struct ledger *ledger, int64_t op);
+[[nodiscard]] int pg_remove_answer(struct ledger *ledger, int64_t op);
 /* Run a query whose first column is a key and whose optional second is its value. */
-int pg_query_hits(struct pg_ledger *pg, const char *sql, const struct pg_value *parameters,
-		  struct row_hit *out_hits, int limit);
+[[nodiscard]] int pg_query_hits(struct pg_ledger *pg, const char *sql,
+				const struct pg_value *parameters, struct row_hit *out_hits,
+				int limit);
 /* Load the operations of these hits in one round trip. */
-int pg_load_hits(struct pg_ledger *pg, const struct row_hit *hits, int count);
+[[nodiscard]] int pg_load_hits(struct pg_ledger *pg, const struct row_hit *hits, int count);
 /* Loads pg_operation.later for these loaded operations in one query, except for long histories. */
-int pg_load_attempts(struct pg_ledger *pg, const struct row_hit *hits, int count);
+[[nodiscard]] int pg_load_attempts(struct pg_ledger *pg, const struct row_hit *hits, int count);
 /* Fills in the task and run of its first attempt. */
-int pg_read_task(struct ledger *ledger, struct arena *mem, struct store_operation *record);
-int pg_search(struct pg_ledger *pg, struct store_command *command);
-int pg_list_related(struct ledger *ledger, struct store_command *command,
-		    const struct store_operation *record);
+[[nodiscard]] int pg_read_task(struct ledger *ledger, struct arena *mem,
+			       struct store_operation *record);
+[[nodiscard]] int pg_search(struct pg_ledger *pg, struct store_command *command);
+[[nodiscard]] int pg_list_related(struct ledger *ledger, struct store_command *command,
+				  const struct store_operation *record);
 
 #define PG_ATTEMPT_NAMES                                                                           \
 	"at_ms, outcome, agent, task, step, request, delivered, credential, trace, run, client, "  \

@@ -78,7 +78,8 @@ static int check_server(struct pg_owner *owner)
 	if (r < 0)
 		return r;
 	pg_clock_observe(database_ms, asked_ms);
-	pg_query(&owner->db, end_stalled_sql, PG_VALUES(PG_NUM(STALLED_MS))); /* best effort */
+	/* Best effort. */
+	(void)pg_query(&owner->db, end_stalled_sql, PG_VALUES(PG_NUM(STALLED_MS)));
 	r = pg_check_replication(&owner->db, &owner->replication);
 	if (r == FAIL_CONFIG)
 		owner->lease.until_ms = 0;
@@ -222,7 +223,7 @@ void pg_owner_stop(struct pg_owner *owner)
 		pg_begin(&owner->db);
 		pg_send(&owner->db, "DELETE FROM counterfoil.owner WHERE id = $1",
 			PG_VALUES(PG(owner->id)));
-		pg_commit(&owner->db); /* if this fails, the lease expires */
+		(void)pg_commit(&owner->db); /* if this fails, the lease expires */
 	}
 	pg_disconnect(&owner->db);
 }

@@ -38,7 +38,7 @@ struct pg_owner {
 };
 
 /* Take the lease. 0, or a failure and db.why. */
-int pg_owner_start(struct pg_owner *owner);
+[[nodiscard]] int pg_owner_start(struct pg_owner *owner);
 /* Give it up. Also safe if it was never taken. */
 void pg_owner_stop(struct pg_owner *owner);
 

@@ -59,19 +59,19 @@ extern const struct env env_database;
  * pg_upgrade() as far as this release needs. An existing database still admits release 0.10.0.
  * These three return 0, or a failure and db->why.
  */
-int pg_migrate(struct pg_connection *db, const char *url, struct log *log);
+[[nodiscard]] int pg_migrate(struct pg_connection *db, const char *url, struct log *log);
 /*
  * After that: is pg_exclude_older() still due? If so, this release's columns are added and filled.
  * FAIL_CONFIG while an older gateway is running.
  */
-int pg_check_exclusion(struct pg_connection *db, bool *out_admits_older);
+[[nodiscard]] int pg_check_exclusion(struct pg_connection *db, bool *out_admits_older);
 /* Apply the remaining migrations. */
-int pg_exclude_older(struct pg_connection *db, const char *url, struct log *log);
+[[nodiscard]] int pg_exclude_older(struct pg_connection *db, const char *url, struct log *log);
 
 /* Like store_open_sqlite(). Migrates the schema, and leaves live gateways' operations alone. */
-int store_open_postgres(const struct pg_options *options, const struct env *env, struct log *log,
-			struct store **out_store, uint64_t *out_interrupted, char *why,
-			size_t why_size);
+[[nodiscard]] int store_open_postgres(const struct pg_options *options, const struct env *env,
+				      struct log *log, struct store **out_store,
+				      uint64_t *out_interrupted, char *why, size_t why_size);
 
 /* Marks the store as restored, in the caller's transaction. */
 void pg_mark_restored(struct pg_connection *db);

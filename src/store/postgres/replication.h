@@ -11,6 +11,7 @@ struct pg_replication_policy {
 };
 
 /* 0, FAIL_CONFIG if it could, or another failure. db->why names the receiver and the remedy. */
-int pg_check_replication(struct pg_connection *db, const struct pg_replication_policy *policy);
+[[nodiscard]] int pg_check_replication(struct pg_connection *db,
+				       const struct pg_replication_policy *policy);
 
 #endif

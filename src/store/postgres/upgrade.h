@@ -28,13 +28,14 @@ void pg_schema_init(struct pg_schema *schema, struct pg_migration *migrations);
  *   < 0          another failure; a later call continues the upgrade
  * A failure's reason is in db->why. `log` may be NULL.
  */
-int pg_upgrade(struct pg_connection *db, const char *url, const struct pg_schema *schema,
-	       int wanted, struct log *log);
+[[nodiscard]] int pg_upgrade(struct pg_connection *db, const char *url,
+			     const struct pg_schema *schema, int wanted, struct log *log);
 
 /*
  * Runs the migration after `version`, which must be repeatable, but leaves the schema at that
  * version. Does nothing if it is later by now. Returns as pg_upgrade().
  */
-int pg_prepare_upgrade(struct pg_connection *db, const struct pg_schema *schema, int version);
+[[nodiscard]] int pg_prepare_upgrade(struct pg_connection *db, const struct pg_schema *schema,
+				     int version);
 
 #endif

@@ -61,10 +61,12 @@ struct str pg_encode(struct pg_value value, uint64_t *scratch);
  * Strings are copied into `mem`, or point into `rows` if it is NULL. 0, FAIL_MEMORY, or FAIL_STORE
  * if the result lacks the row or column.
  */
-int pg_decode(const PGresult *rows, int row, int column, struct arena *mem, struct pg_value out);
-int pg_read(const PGresult *rows, int row, struct arena *mem, const struct pg_value *columns);
+[[nodiscard]] int pg_decode(const PGresult *rows, int row, int column, struct arena *mem,
+			    struct pg_value out);
+[[nodiscard]] int pg_read(const PGresult *rows, int row, struct arena *mem,
+			  const struct pg_value *columns);
 /* Assign a value of the same type. Strings and the result are as for pg_decode(). */
-int pg_copy(struct pg_value to, const void *from, struct arena *mem);
+[[nodiscard]] int pg_copy(struct pg_value to, const void *from, struct arena *mem);
 
 /* Empty a zeroed or used array. Free it with buf_fini(&array->bytes). */
 void pg_array_reset(struct pg_array *array, enum pg_type type);

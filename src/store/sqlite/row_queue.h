@@ -29,7 +29,8 @@ enum queued_row {
 struct row_queue *row_queue_new(void);
 
 /* Copies the row, or writes it at once if the queue has no room. Returns as ledger_run(). */
-int row_queue_add(struct ledger *ledger, enum queued_row kind, const struct cell *cells);
+[[nodiscard]] int row_queue_add(struct ledger *ledger, enum queued_row kind,
+				const struct cell *cells);
 
 /* Writes the rows if `next` may need them. A failure is kept in sqlite_ledger.queue_failure. */
 void row_queue_write(struct sqlite_ledger *ledger, enum ledger_statement next);

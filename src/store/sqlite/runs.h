@@ -28,16 +28,16 @@ struct runs {
 
 struct sqlite_ledger;
 
-int runs_load(struct sqlite_ledger *ledger);
+[[nodiscard]] int runs_load(struct sqlite_ledger *ledger);
 void runs_fini(struct runs *runs);
 
 /* The newest row key that a run has for the hash, below `before`; or 0. */
-int runs_find(struct sqlite_ledger *ledger, const struct token_hash *hash, int64_t before,
-	      int64_t *out_key);
+[[nodiscard]] int runs_find(struct sqlite_ledger *ledger, const struct token_hash *hash,
+			    int64_t before, int64_t *out_key);
 
 /* Writes the memory table as a run. A slot must have been free since the transaction began. */
-int runs_write(struct sqlite_ledger *ledger);
-int runs_delete(struct sqlite_ledger *ledger, int slot);
+[[nodiscard]] int runs_write(struct sqlite_ledger *ledger);
+[[nodiscard]] int runs_delete(struct sqlite_ledger *ledger, int slot);
 
 /* Returns the number of runs. */
 int runs_oldest(const struct runs *runs, int *out_slot);

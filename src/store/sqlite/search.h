@@ -27,22 +27,22 @@ struct search {
 };
 
 /* Both return 0 or a failure, and need search_fini() either way. An empty account means any. */
-int search_text(struct search *search, enum search_field field, struct str text);
-int search_business(struct ledger *ledger, struct search *search, const struct business_key *keys,
-		    struct str account);
+[[nodiscard]] int search_text(struct search *search, enum search_field field, struct str text);
+[[nodiscard]] int search_business(struct ledger *ledger, struct search *search,
+				  const struct business_key *keys, struct str account);
 void search_fini(struct search *search);
 
 bool search_has(const struct search *search, const struct hash *hash);
 
 /* The start of a range below `before` that is quick to scan; 0 if the whole rest is. */
-int search_window(struct ledger *ledger, int64_t before, int64_t *out_from);
+[[nodiscard]] int search_window(struct ledger *ledger, int64_t before, int64_t *out_from);
 
 /* The newest matching operation in such a range; 0 if there is none. */
-int search_next(struct ledger *ledger, const struct search *search, int64_t from, int64_t before,
-		int64_t *out_op);
+[[nodiscard]] int search_next(struct ledger *ledger, const struct search *search, int64_t from,
+			      int64_t before, int64_t *out_op);
 
 /* Before a commit: appends the blocks that are due, and shrinks those that a purge has emptied. */
-int search_maintain(struct sqlite_ledger *ledger, size_t block_rows);
+[[nodiscard]] int search_maintain(struct sqlite_ledger *ledger, size_t block_rows);
 
 /* At start-up: writes all missing blocks, as far as the disk has room, and logs its progress. */
 void search_catch_up(struct sqlite_ledger *ledger);

@@ -25,7 +25,8 @@ struct search_filter {
 void search_filter_fini(struct search_filter *filter);
 
 /* Records that any of these keys may have the hints' tags. False without memory. */
-bool search_filter_add(struct search_filter *filter, struct key_range keys, struct str hints);
+[[nodiscard]] bool search_filter_add(struct search_filter *filter, struct key_range keys,
+				     struct str hints);
 
 /* The largest key that was ever added; or 0. */
 int64_t search_filter_end(const struct search_filter *filter);

@@ -19,16 +19,16 @@ uint32_t values_text_tag(struct ledger *ledger, struct str text);
 uint32_t values_term_tag(struct ledger *ledger, int64_t term);
 
 /* Must follow every write of such a value. Tags of 0 are ignored. */
-int values_added(struct ledger *ledger, int64_t op, uint32_t tag, uint32_t other_tag);
+[[nodiscard]] int values_added(struct ledger *ledger, int64_t op, uint32_t tag, uint32_t other_tag);
 
 /* Leaves no hint to the values that the operation no longer has. */
-int values_erased(struct ledger *ledger, int64_t op);
+[[nodiscard]] int values_erased(struct ledger *ledger, int64_t op);
 
 /* Replaces a block's hints, from its operations. */
-int values_write_block(struct ledger *ledger, struct key_range block, bool is_new);
+[[nodiscard]] int values_write_block(struct ledger *ledger, struct key_range block, bool is_new);
 
 /* Both are for the time between transactions. A failure keeps the present filter. */
-int values_load_filter(struct sqlite_ledger *ledger);
+[[nodiscard]] int values_load_filter(struct sqlite_ledger *ledger);
 void values_renew_filter(struct sqlite_ledger *ledger); /* if half of it may be outdated */
 
 struct value_lookup {
@@ -42,9 +42,9 @@ struct value_lookup {
 #define KEY_CELLS(lookup) COL((lookup).keys.first), COL((lookup).keys.last)
 
 /* Steps `rows` through all ranges. Returns as ledger_step(). */
-int values_step(struct ledger *ledger, struct value_lookup *lookup);
+[[nodiscard]] int values_step(struct ledger *ledger, struct value_lookup *lookup);
 
 /* The first column of the first row; 0 if there is none. */
-int values_first(struct ledger *ledger, struct value_lookup *lookup, int64_t *out_op);
+[[nodiscard]] int values_first(struct ledger *ledger, struct value_lookup *lookup, int64_t *out_op);
 
 #endif

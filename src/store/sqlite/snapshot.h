@@ -19,7 +19,7 @@
 struct sqlite_ledger;
 
 /* STORE_SNAPSHOT, outside a transaction. Returns the command's result. */
-int snapshot_command(struct sqlite_ledger *ledger, struct store_snapshot *request);
+[[nodiscard]] int snapshot_command(struct sqlite_ledger *ledger, struct store_snapshot *request);
 
 /* Between batches. True: the audit log's files must not change. */
 bool snapshot_advance(struct sqlite_ledger *ledger);

@@ -35,6 +35,6 @@ void write_buffer_attach(struct write_buffer *buffer, sqlite3 *db, int which);
  * Stops buffering, if attached. `rc` is the result of the commit or checkpoint. Returns it, or
  * SQLITE_IOERR_WRITE if it was a success and what followed its sync cannot be written.
  */
-int write_buffer_detach(struct write_buffer *buffer, int rc);
+[[nodiscard]] int write_buffer_detach(struct write_buffer *buffer, int rc);
 
 #endif

@@ -252,7 +252,7 @@ static _Atomic bool must_pause, has_paused;
 /* Stops a transaction between its first read and its locks. */
 static void pause_after_begin(void *context, struct pg_writer *writer)
 {
-	pg_wait(&writer->db);
+	(void)pg_wait(&writer->db);
 	for (int polls = 0; must_pause && polls < POLLS_MAX; polls++) {
 		has_paused = true;
 		usleep(POLL_US);

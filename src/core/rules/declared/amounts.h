@@ -8,7 +8,7 @@
  * Copies only the request's money fields and their currency fields into `mem`, with their defaults,
  * and without those in may_differ or server_assigned. *out is NULL if none remain. 0, FAIL_MEMORY.
  */
-int amounts_select(const struct action *action, const struct json_value *request, struct arena *mem,
-		   const struct json_value **out);
+[[nodiscard]] int amounts_select(const struct action *action, const struct json_value *request,
+				 struct arena *mem, const struct json_value **out);
 
 #endif

@@ -45,7 +45,8 @@ struct key_definition {
 struct str key_definition_write(struct key_definition *definition, struct arena *mem);
 
 /* 0 and *out in `mem`; DEFINITION_MALFORMED, also without memory. */
-int key_definition_read(struct str text, struct arena *mem, struct key_definition *out);
+[[nodiscard]] int key_definition_read(struct str text, struct arena *mem,
+				      struct key_definition *out);
 
 /* Does its route have this path, which starts with the base path? */
 bool key_definition_matches(const struct key_definition *definition, struct str path);

@@ -31,8 +31,8 @@ struct field_sums {
 
 /* Appends the stored form, which contains the fields' names, unless `out` is NULL. 0, FAIL_MEMORY.
  */
-int field_digests_make(const struct field_source *source, struct buf *out,
-		       struct field_sums *out_sums);
+[[nodiscard]] int field_digests_make(const struct field_source *source, struct buf *out,
+				     struct field_sums *out_sums);
 
 /*
  * `is_same_key`: both have the same key under the present definition, so its parts are left out.
@@ -46,8 +46,9 @@ bool field_digests_name_secret(struct str stored, const struct field_source *sou
 
 /* Names the fields in which two whole requests differ, at any depth. Names live in `mem`. Likewise.
  */
-int field_differences(const struct field_source *one, const struct field_source *other,
-		      struct arena *mem, struct differences *out);
+[[nodiscard]] int field_differences(const struct field_source *one,
+				    const struct field_source *other, struct arena *mem,
+				    struct differences *out);
 
 /* `name` is borrowed. */
 void differences_add(struct differences *list, struct str name);

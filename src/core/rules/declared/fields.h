@@ -52,7 +52,8 @@ const struct payload *fields_payload(const struct field_source *source);
 typedef void (*field_visitor)(void *context, const struct request_field *field);
 
 /* Visits each field once, in no particular order. 0, FAIL_MEMORY. */
-int fields_visit(const struct field_source *source, field_visitor visit, void *context);
+[[nodiscard]] int fields_visit(const struct field_source *source, field_visitor visit,
+			       void *context);
 
 /* For a field that is not in the path. */
 enum field_role field_role_of(const struct field_source *source, enum field_place place,

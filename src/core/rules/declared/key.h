@@ -30,7 +30,8 @@ struct declared_key {
 };
 
 /* 0, PAYLOAD_ABSENT, FAIL_MEMORY. */
-int declared_key_of(const struct rule_unique *unique, const struct declared_request *request,
-		    struct arena *mem, struct declared_key *out);
+[[nodiscard]] int declared_key_of(const struct rule_unique *unique,
+				  const struct declared_request *request, struct arena *mem,
+				  struct declared_key *out);
 
 #endif

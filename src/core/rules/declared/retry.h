@@ -35,7 +35,7 @@ enum retry_request {
 	REQUEST_NEW_CREDENTIAL, /* the write is another account's, but probably the same caller's */
 };
 
-enum retry_condition {
+enum retry_condition : unsigned {
 	IF_STORED = 1 << 0,	 /* the write's response is stored */
 	IF_DISCARDED = 1 << 1,	 /* only its status is */
 	IF_DISPATCHED = 1 << 2,	 /* the dispatcher sends the write */
@@ -66,7 +66,7 @@ struct retry_facts {
 	enum retry_key key;
 	enum write_state write;
 	enum retry_request request;
-	unsigned conditions; /* enum retry_condition */
+	enum retry_condition conditions; /* a set */
 };
 
 enum retry_verdict {

@@ -17,11 +17,12 @@ struct former_caller *former_caller_of(const struct settings *settings,
 				       const struct http_request *head, struct arena *mem);
 
 /* Sets evidence.legacy_account while accounts of credentials have keys. 0, FAIL_MEMORY. */
-int former_caller_add_account(const struct settings *settings, int64_t now_ms,
-			      struct exchange *exchange, struct caller *caller);
+[[nodiscard]] int former_caller_add_account(const struct settings *settings, int64_t now_ms,
+					    struct exchange *exchange, struct caller *caller);
 
 /* As header_check_make(), for a version 1 write of `account`. */
-int former_caller_headers(const struct former_caller *former, struct header_request subject,
-			  struct str account, struct arena *mem, struct header_check *out);
+[[nodiscard]] int former_caller_headers(const struct former_caller *former,
+					struct header_request subject, struct str account,
+					struct arena *mem, struct header_check *out);
 
 #endif

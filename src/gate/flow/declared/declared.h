@@ -68,17 +68,18 @@ struct declared_match {
 #define FIELD_DIGESTS_PLACE ((struct vault_place){"fields", 0, STR("")})
 
 /* After the body was parsed. Sets request->declared, and returns STEP_CLAIM or STEP_ANSWER. */
-enum step declared_read(struct request *request);
+[[nodiscard]] enum step declared_read(struct request *request);
 
 /* Sets write->conflict. Such a request can get a stored write, but makes none. 0, FAIL_MEMORY. */
-int declared_find_conflict(const struct request *request, struct declared_write *write);
+[[nodiscard]] int declared_find_conflict(const struct request *request,
+					 struct declared_write *write);
 
 /* In ../retry/slots.c: completes request->declared, if equal writes can be open at once.
  * 0, FAIL_MEMORY. */
-int slots_begin(struct request *request);
+[[nodiscard]] int slots_begin(struct request *request);
 
 /* Completes request->command. 0, FAIL_MEMORY. */
-int declared_add_to_claim(struct request *request);
+[[nodiscard]] int declared_add_to_claim(struct request *request);
 
 /* RETRY_DIFFERS and RETRY_BLOCKED. */
 enum step declared_refuse_difference(struct request *request, const struct declared_match *match);

@@ -9,18 +9,18 @@
 #include "gate/known_keys.h"
 
 /* Adds the lookups under the definitions that its settings know. */
-int earlier_add_lookups(struct request *request, struct declared_write *write);
+[[nodiscard]] int earlier_add_lookups(struct request *request, struct declared_write *write);
 
 /* Adds one, unless the claim has it. */
-int earlier_add_lookup(struct request *request, struct declared_write *write,
-		       struct declared_lookup lookup);
+[[nodiscard]] int earlier_add_lookup(struct request *request, struct declared_write *write,
+				     struct declared_lookup lookup);
 
 /* Names the client's idempotency key within the action of this name. */
 struct hash earlier_replayed_key(const struct request *request, const struct declared_write *write,
 				 struct str action);
 
 /* For every claim, of any version. */
-int earlier_add_to_claim(struct request *request);
+[[nodiscard]] int earlier_add_to_claim(struct request *request);
 
 /* Likewise, on its result. True: that is dealt with, and the request goes on with *out_step. */
 bool earlier_handle_result(struct request *request, enum step *out_step);
@@ -31,18 +31,19 @@ bool earlier_is_version_1_retry(struct request *request, const struct store_oper
 /* stored_v1/lookups.c */
 
 /* `subject` is the request as that definition reads it. */
-int version_1_add_lookups(struct request *request, struct declared_write *write,
-			  const struct key_definition *old, struct named_request subject);
+[[nodiscard]] int version_1_add_lookups(struct request *request, struct declared_write *write,
+					const struct key_definition *old,
+					struct named_request subject);
 
 /* For a hit without a version 2 key. */
-int version_1_compare(struct request *request, const struct declared_lookup *lookup,
-		      struct declared_match *match);
+[[nodiscard]] int version_1_compare(struct request *request, const struct declared_lookup *lookup,
+				    struct declared_match *match);
 
 /* The account that version 1 gave the request's credential. `at` is NULL without memory. */
 struct str version_1_account(struct request *request);
 
 /* The digest by which version 1 found an idempotency key under another credential. */
-int version_1_origin(struct request *request, struct hash *out);
+[[nodiscard]] int version_1_origin(struct request *request, struct hash *out);
 
 /* After version_1_origin(): does same_user make its credential a renewal of that write's? */
 bool version_1_is_renewal(const struct request *request, const struct store_operation *write);
@@ -51,6 +52,6 @@ bool version_1_is_renewal(const struct request *request, const struct store_oper
 bool earlier_has_tenant_of(struct request *request, const struct store_operation *write);
 
 /* Makes the request look as the version 1 write that its idempotency key has met expects it. */
-int version_1_adapt_retry(struct request *request);
+[[nodiscard]] int version_1_adapt_retry(struct request *request);
 
 #endif

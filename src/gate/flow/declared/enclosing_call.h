@@ -92,9 +92,9 @@ bool enclosing_call_lacks_key(struct list *calls, struct str run, int64_t began_
 
 /* Sets input.calls if `calls` has one of the run, and then fits the request's wait to it.
  * 0, FAIL_MEMORY. */
-int enclosing_call_find(struct request *request, struct list *calls, struct str run);
+[[nodiscard]] int enclosing_call_find(struct request *request, struct list *calls, struct str run);
 /* Once its body is read: keeps the calls whose arguments have its values. 0, FAIL_MEMORY. */
-int enclosing_call_match(struct request *request);
+[[nodiscard]] int enclosing_call_match(struct request *request);
 
 /* enclosing_call.c */
 

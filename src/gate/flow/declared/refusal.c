@@ -175,7 +175,7 @@ enum step declared_refuse_caller(struct request *request, const struct sender_co
 	};
 	struct buf detail;
 
-	request->decided.relation = (int)sender->relation;
+	request->decided.relation = sender->relation;
 	request->decided.changed = name_change(request, sender);
 	request->decided.is_changed_cookie =
 		request->decided.changed.len && sender->credential.kind == HEADER_COOKIE;

@@ -5,6 +5,7 @@
 #include "base/str.h"
 #include "core/operation.h"
 #include "core/rules/declared/retry.h"
+#include "gate/caller/sender.h"
 
 /* Of the request's latest claim. Strings live in the request's memory. */
 struct declared_result {
@@ -21,8 +22,8 @@ struct declared_result {
 	struct operation_id follows; /* it is sent after this equal, unknown write; or zero */
 	bool is_counted_beneath; /* the report says that of its server's HTTP write, if at all */
 
-	bool is_second_request; /* of its attempt, so `differing` has fields of may_differ */
-	int relation;		/* with RETRY_OTHER_CALLER: enum sender_relation */
+	bool is_second_request;	       /* of its attempt, so `differing` has fields of may_differ */
+	enum sender_relation relation; /* with RETRY_OTHER_CALLER */
 	struct str changed; /* what made it another caller, as in "the header X-Key"; or empty */
 	bool is_changed_cookie;
 };

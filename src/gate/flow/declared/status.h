@@ -10,7 +10,7 @@
 struct hash declared_replayed_key(struct str account, struct str action, struct str token);
 
 /* Lets the query's list find writes by those keys. 0, FAIL_MEMORY. */
-int declared_status_add_filters(struct status_query *query);
+[[nodiscard]] int declared_status_add_filters(struct status_query *query);
 
 /* Removes other tenants' writes from a list by business key. Is one left that may have happened? */
 bool declared_status_select(struct status_query *query);

@@ -15,6 +15,7 @@ enum { ACTION_INTENT_NONE = 1 };
  *   ACTION_INTENT_NONE  the request has no such part, so its fingerprint will do
  *   FAIL_MEMORY
  */
-int action_intent_digest(const struct request *request, struct str query, struct hash *out_digest);
+[[nodiscard]] int action_intent_digest(const struct request *request, struct str query,
+				       struct hash *out_digest);
 
 #endif

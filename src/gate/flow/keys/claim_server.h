@@ -5,7 +5,7 @@
 #include "gate/flow/request.h"
 
 /* After claim_add_caller(). Sets claim.old_keys if any may apply. 0, FAIL_MEMORY. */
-int claim_add_server(struct request *request, struct store_command *command);
+[[nodiscard]] int claim_add_server(struct request *request, struct store_command *command);
 
 /* Explains STORE_SERVER_UNCLEAR. */
 #define SERVER_UNCLEAR_DETAIL                                                                      \

@@ -15,7 +15,8 @@ void client_key_record(const struct request *request, struct recovery_record *re
 		       struct store_claim *claim);
 
 /* Under `from: client`, offers the client's key to the claim. 0, FAIL_MEMORY. */
-int client_key_forward(const struct request *request, struct store_forwarded_key *out);
+[[nodiscard]] int client_key_forward(const struct request *request,
+				     struct store_forwarded_key *out);
 
 /*
  * Has the request met an operation of its key that did not execute, so that the API would judge the

@@ -29,7 +29,8 @@ bool business_key_compare(struct request *request, struct retry *retry, enum ste
 bool idempotency_key_compare(struct request *request, struct retry *retry, enum step *out_step);
 
 /* After the verdict: does it need a credential check first, or a claim that stores something? */
-bool business_key_prepare(struct request *request, const struct retry *retry, enum step *out_step);
+[[nodiscard]] bool business_key_prepare(struct request *request, const struct retry *retry,
+					enum step *out_step);
 
 /* Prepares the claim for RETRY_SEND or RETRY_CONTINUE. */
 void business_key_plan_send(struct request *request, const struct declared_match *match);
@@ -39,7 +40,7 @@ void business_key_plan_send(struct request *request, const struct declared_match
  * 0, FAIL_MEMORY, or SLOTS_ADDED if it must first look again.
  */
 enum { SLOTS_ADDED = 1 };
-int slots_select(struct request *request);
+[[nodiscard]] int slots_select(struct request *request);
 
 /* Is that write's result another request's, so that this one needs a write of its own? */
 bool slots_is_taken(const struct request *request, const struct store_operation *write);

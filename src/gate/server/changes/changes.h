@@ -19,7 +19,7 @@ enum { CHANGES_CODE_DIGITS = 16, CHANGES_ACCEPTANCE_MAX = 1024 };
  * Returns 0, or else sets `why`: SETTINGS_WRONG if the settings would free live keys, or a
  * failure. Only a file that is accepted makes the store exclude older releases.
  */
-int changes_load(struct gate *gate, struct settings *settings, const char *file, const char *link,
-		 char *why, size_t why_size);
+[[nodiscard]] int changes_load(struct gate *gate, struct settings *settings, const char *file,
+			       const char *link, char *why, size_t why_size);
 
 #endif

@@ -57,7 +57,7 @@ struct load {
 /* index.c */
 void load_read_index(struct load *load);
 /* 0, also if nothing has changed; STORE_LOST; a failure. */
-int load_write_index(struct load *load, struct store_administration audit);
+[[nodiscard]] int load_write_index(struct load *load, struct store_administration audit);
 bool load_owns(const struct load *load, const struct definition_entry *entry);
 /* Is it the first entry of a definition? */
 bool load_is_first_entry(const struct load *load, size_t index);
@@ -71,8 +71,8 @@ struct definition_entry *load_add_entry_of(struct load *load, struct definition_
 /* Sets its id, and stores it with the index unless it is stored. */
 void load_add_definition(struct load *load, struct key_definition *definition);
 bool load_has_definition(struct load *load, int64_t id);
-bool load_read_definition(struct load *load, int64_t id, struct arena *mem,
-			  struct key_definition *out);
+[[nodiscard]] bool load_read_definition(struct load *load, int64_t id, struct arena *mem,
+					struct key_definition *out);
 void load_remove_definition(struct load *load, int64_t id);
 
 /* risks.c */

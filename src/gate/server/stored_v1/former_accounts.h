@@ -6,6 +6,6 @@
 
 /* Waits for the store. Sets settings->named.former, and warns if some are missing. 0, or a failure.
  */
-int former_accounts_load(struct load *load);
+[[nodiscard]] int former_accounts_load(struct load *load);
 
 #endif

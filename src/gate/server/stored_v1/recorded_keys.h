@@ -25,8 +25,8 @@ struct recorded_key {
 };
 
 /* Control thread; waits for the store. 0, or a failure. */
-int recorded_keys_list(struct gate *gate, struct arena *mem, struct recorded_key **out_keys,
-		       size_t *out_count);
+[[nodiscard]] int recorded_keys_list(struct gate *gate, struct arena *mem,
+				     struct recorded_key **out_keys, size_t *out_count);
 
 bool recorded_key_is_at(const struct recorded_key *recorded, const struct settings_url *url);
 

@@ -20,8 +20,8 @@ struct alias {
 };
 
 /* All return 0 or a failure. Reading a missing row sets the record's stored fields to 0. */
-int alias_read(struct ledger *ledger, struct alias alias);
-int alias_write(struct ledger *ledger, struct alias alias);
+[[nodiscard]] int alias_read(struct ledger *ledger, struct alias alias);
+[[nodiscard]] int alias_write(struct ledger *ledger, struct alias alias);
 
 /* The newest HTTP write to an upstream, as release 0.3.0 stored it. */
 struct alias alias_last_write(struct hash upstream, int64_t *op);

@@ -14,8 +14,9 @@
 int64_t content_keys_end_ms(const struct store_operation *record, const struct ledger_rule *rule);
 
 /* For one that is open; *out_ms is 0 if that depends on its outcome. 0 or a failure. */
-int content_keys_read_open_end(struct ledger *ledger, const struct store_operation *record,
-			       const struct ledger_rule *rule, int64_t *out_ms);
+[[nodiscard]] int content_keys_read_open_end(struct ledger *ledger,
+					     const struct store_operation *record,
+					     const struct ledger_rule *rule, int64_t *out_ms);
 
 /* Sets hit->holds_key and hit->is_recent, from the rest of `hit`. */
 void content_keys_judge(const struct store_operation *record, const struct ledger_rule *rule,
@@ -31,14 +32,14 @@ void content_keys_judge_hold(const struct store_declared *declared, int64_t now_
 /* These return 0 or a failure, and do nothing for other writes. */
 
 /* Sets record->has_lapsed_key. */
-int content_keys_read_lapse(struct ledger *ledger, struct store_operation *record,
-			    const struct ledger_rule *rule);
+[[nodiscard]] int content_keys_read_lapse(struct ledger *ledger, struct store_operation *record,
+					  const struct ledger_rule *rule);
 
 /* After `claim` has made its operation. */
-int content_keys_begin(struct ledger *ledger, struct store_command *claim);
+[[nodiscard]] int content_keys_begin(struct ledger *ledger, struct store_command *claim);
 
 /* Keeps a resend from extending `for`. The write has been unknown since `since_ms`. */
-int content_keys_note_resend(struct ledger *ledger, struct store_operation *record,
-			     struct ledger_rule *rule, int64_t since_ms);
+[[nodiscard]] int content_keys_note_resend(struct ledger *ledger, struct store_operation *record,
+					   struct ledger_rule *rule, int64_t since_ms);
 
 #endif

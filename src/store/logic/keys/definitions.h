@@ -5,20 +5,22 @@
 #include "store/logic/ledger.h"
 
 /* Before a claim starts a write, and after it has locked its keys. */
-int definitions_check(struct ledger *ledger, struct store_command *command);
+[[nodiscard]] int definitions_check(struct ledger *ledger, struct store_command *command);
 
 /* Its part that returns STORE_OUTDATED. Unless the claim reserves a key, its own may have ended. */
-int definitions_find_newer(struct ledger *ledger, struct store_command *command, bool reserves_key);
+[[nodiscard]] int definitions_find_newer(struct ledger *ledger, struct store_command *command,
+					 bool reserves_key);
 
 /* Before the index is replaced. */
-int definitions_change(struct ledger *ledger, const struct store_definition_change *change);
+[[nodiscard]] int definitions_change(struct ledger *ledger,
+				     const struct store_definition_change *change);
 
 /* 1 if the stored index has a definition with this ID. */
-int definitions_include(struct ledger *ledger, int64_t id);
+[[nodiscard]] int definitions_include(struct ledger *ledger, int64_t id);
 
-int definitions_list_keys(struct ledger *ledger, struct store_command *command);
+[[nodiscard]] int definitions_list_keys(struct ledger *ledger, struct store_command *command);
 
 /* Caches the index document, which is empty if there is none. A shared engine reads it ahead. */
-int definitions_cache(struct ledger *ledger, struct stored_text stored);
+[[nodiscard]] int definitions_cache(struct ledger *ledger, struct stored_text stored);
 
 #endif

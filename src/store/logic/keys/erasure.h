@@ -10,7 +10,7 @@
 #include "store/logic/ledger.h"
 
 /* STORE_ERASE_OPERATION. 0, STORE_ABSENT, a result of struct store_erasure, or a failure. */
-int erasure_carry_out(struct ledger *ledger, struct store_command *command);
+[[nodiscard]] int erasure_carry_out(struct ledger *ledger, struct store_command *command);
 
 /*
  * A stored format: the term that replaces that of the business key in each erased operation on this

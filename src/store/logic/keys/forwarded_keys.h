@@ -11,7 +11,7 @@
 
 /* Before `record` is inserted: puts the claim's key in record->probe if it is unused. 0 or a
  * failure. */
-int forwarded_keys_apply(struct ledger *ledger, const struct store_command *claim,
-			 struct store_operation *record);
+[[nodiscard]] int forwarded_keys_apply(struct ledger *ledger, const struct store_command *claim,
+				       struct store_operation *record);
 
 #endif

@@ -15,18 +15,18 @@
 #include "store/logic/ledger.h"
 
 /* At a gateway's start: sets purge->held_ms. 0 or a failure. */
-int gap_detect(struct ledger *ledger, struct store_purge *purge);
+[[nodiscard]] int gap_detect(struct ledger *ledger, struct store_purge *purge);
 
 /* What had expired by this time may be deleted. */
 int64_t gap_purge_ms(struct ledger *ledger);
 
 /* Stores the time, if the stored one is some minutes off. 0 or a failure. */
-int gap_note_time(struct ledger *ledger);
+[[nodiscard]] int gap_note_time(struct ledger *ledger);
 
 /* For an operation's keys: ledger->now_ms, or an earlier time in a doubt. NULL is a tombstone. */
 int64_t gap_trusted_ms(struct ledger *ledger, const struct store_operation *record);
 
 /* Sets claim.doubt_ms, and returns STORE_CLOCK_DOUBTED. */
-int gap_refuse(struct ledger *ledger, struct store_command *claim);
+[[nodiscard]] int gap_refuse(struct ledger *ledger, struct store_command *claim);
 
 #endif

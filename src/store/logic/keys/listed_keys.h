@@ -11,7 +11,7 @@ struct listed_key {
 };
 
 /* The newest operation below `before` that the key created or replayed. 0 or a failure. */
-int listed_keys_next(struct ledger *ledger, const struct store_command *list, int64_t before,
-		     struct listed_key *out);
+[[nodiscard]] int listed_keys_next(struct ledger *ledger, const struct store_command *list,
+				   int64_t before, struct listed_key *out);
 
 #endif

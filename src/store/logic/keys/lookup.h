@@ -17,10 +17,10 @@ struct claim_step {
  *   STORE_EXISTS     the writes of a business key are not as the claim has seen them
  *   STORE_OUTDATED, STORE_EXPIRED, STORE_LEGACY, STORE_KEY_FREE, or a failure
  */
-int lookup_claim(struct ledger *ledger, struct store_command *claim, bool *out_changes,
-		 struct claim_step *out);
+[[nodiscard]] int lookup_claim(struct ledger *ledger, struct store_command *claim,
+			       bool *out_changes, struct claim_step *out);
 
 /* Fills a business key's hits. 0: they are as the claim has seen them; STORE_EXISTS; a failure. */
-int lookup_refresh(struct ledger *ledger, struct store_command *claim);
+[[nodiscard]] int lookup_refresh(struct ledger *ledger, struct store_command *claim);
 
 #endif

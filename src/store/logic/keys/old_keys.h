@@ -30,11 +30,12 @@ enum key_owner {
 };
 
 /* Whose rules `record` has; NULL stands for a purged operation. An enum key_owner, or a failure. */
-int old_keys_owner(struct ledger *ledger, const struct store_command *claim,
-		   const struct store_operation *record);
+[[nodiscard]] int old_keys_owner(struct ledger *ledger, const struct store_command *claim,
+				 const struct store_operation *record);
 
 /* The same for the operation with this key. */
-int old_keys_owner_at(struct ledger *ledger, const struct store_command *claim, int64_t op);
+[[nodiscard]] int old_keys_owner_at(struct ledger *ledger, const struct store_command *claim,
+				    int64_t op);
 
 /* Where a business key is stored if another server's old operation has its usual hash. */
 struct hash old_keys_second_hash(const struct hash *unique);

@@ -12,14 +12,14 @@
 #include "store/logic/ledger.h"
 
 /* After a claim has created command->record. 0 or a failure. */
-int probed_keys_add(struct ledger *ledger, const struct store_command *command);
+[[nodiscard]] int probed_keys_add(struct ledger *ledger, const struct store_command *command);
 
 /*
  * Before a move gives `record` the result that its probe found.
  *   0             no other request can have made it, or `record` is not linked
  *   STORE_REUSED  one can, or the list is too long or partly purged
  */
-int probed_keys_check(struct ledger *ledger, const struct store_command *move,
-		      const struct store_operation *record);
+[[nodiscard]] int probed_keys_check(struct ledger *ledger, const struct store_command *move,
+				    const struct store_operation *record);
 
 #endif

@@ -10,19 +10,19 @@
 #include "store/logic/ledger.h"
 
 /* After `claim` has made its operation. */
-int superseded_link(struct ledger *ledger, struct store_command *claim);
+[[nodiscard]] int superseded_link(struct ledger *ledger, struct store_command *claim);
 
 /* After `claim` has made or picked up its operation: sets first_unknown. */
-int superseded_find_first(struct ledger *ledger, struct store_command *claim);
+[[nodiscard]] int superseded_find_first(struct ledger *ledger, struct store_command *claim);
 
 /* After the write `op`, which has RULE_HAS_HOLD, has succeeded. */
-int superseded_mark(struct ledger *ledger, int64_t op);
+[[nodiscard]] int superseded_mark(struct ledger *ledger, int64_t op);
 
 /* After the tool call `op` was settled with move.met_write: marks the call that it follows. */
-int superseded_mark_beneath(struct ledger *ledger, int64_t op);
+[[nodiscard]] int superseded_mark_beneath(struct ledger *ledger, int64_t op);
 
 /* Lists `write` again, because it holds a retry with its idempotency key after an edit of `hold`.
  */
-int superseded_unmark(struct ledger *ledger, struct store_operation *write);
+[[nodiscard]] int superseded_unmark(struct ledger *ledger, struct store_operation *write);
 
 #endif

@@ -21,24 +21,24 @@ struct hash caps_counter_hash(const struct cap_request *request, size_t index, s
  * it would send; NULL for a new one. Also STORE_CAP_AMOUNT, or STORE_OVER_CAP with view.cap.
  * Only a counter's first refusal writes anything: its notification.
  */
-int caps_judge(struct ledger *ledger, struct store_command *command,
-	       const struct store_operation *unsent);
+[[nodiscard]] int caps_judge(struct ledger *ledger, struct store_command *command,
+			     const struct store_operation *unsent);
 
 /* Takes what caps_judge() allowed. The caller stores the rule of a new write, command->record. */
-int caps_spend(struct ledger *ledger, const struct store_command *command,
-	       struct store_operation *unsent, struct ledger_rule *rule);
+[[nodiscard]] int caps_spend(struct ledger *ledger, const struct store_command *command,
+			     struct store_operation *unsent, struct ledger_rule *rule);
 
 /* For an operation with RULE_CAPPED. Reserving only locks the counters that returning changes. */
-int caps_return(struct ledger *ledger, int64_t op);
-int caps_reserve(struct ledger *ledger, int64_t op);
+[[nodiscard]] int caps_return(struct ledger *ledger, int64_t op);
+[[nodiscard]] int caps_reserve(struct ledger *ledger, int64_t op);
 
 /* Before the budget row `key` is deleted, which need not be a counter. */
-int caps_before_purge(struct ledger *ledger, int64_t key);
+[[nodiscard]] int caps_before_purge(struct ledger *ledger, int64_t key);
 
 /* STORE_CAPS. */
-int caps_list(struct ledger *ledger, struct store_command *command);
+[[nodiscard]] int caps_list(struct ledger *ledger, struct store_command *command);
 
 /* STORE_NOTICES, with the cap of each NOTICE_CAP_REACHED. */
-int caps_list_notices(struct ledger *ledger, struct store_command *command);
+[[nodiscard]] int caps_list_notices(struct ledger *ledger, struct store_command *command);
 
 #endif

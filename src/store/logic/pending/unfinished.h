@@ -19,25 +19,25 @@
 #include "store/logic/ledger.h"
 
 /* After record_move() or record_postpone(), and before `record` is stored or followed. */
-int unfinished_follow(struct ledger *ledger, const struct store_command *command,
-		      struct store_operation *record, struct ledger_rule *rule);
+[[nodiscard]] int unfinished_follow(struct ledger *ledger, const struct store_command *command,
+				    struct store_operation *record, struct ledger_rule *rule);
 
 /* Marks `record`, which already has its new state. Under `finish`, the operator is notified. */
-int unfinished_mark(struct ledger *ledger, const struct store_command *command,
-		    struct store_operation *record, struct ledger_rule *rule);
+[[nodiscard]] int unfinished_mark(struct ledger *ledger, const struct store_command *command,
+				  struct store_operation *record, struct ledger_rule *rule);
 
 /* After `claim` has made a new write under the business key of one that has ended unfinished. */
-int unfinished_supersede(struct ledger *ledger, const struct store_command *claim);
+[[nodiscard]] int unfinished_supersede(struct ledger *ledger, const struct store_command *claim);
 
 /*
  * An operator's move with `stops`, for a write that is being finished or is unknown in
  * version 2. Its state stays. STORE_LOST: it is neither.
  */
-int unfinished_stop(struct ledger *ledger, struct store_command *move,
-		    struct store_operation *record, struct ledger_rule *rule);
+[[nodiscard]] int unfinished_stop(struct ledger *ledger, struct store_command *move,
+				  struct store_operation *record, struct ledger_rule *rule);
 
 /* An operator's move with `dismisses`. STORE_LOST: it has not ended, or is not unfinished. */
-int unfinished_dismiss(struct ledger *ledger, struct store_command *move,
-		       struct store_operation *record, struct ledger_rule *rule);
+[[nodiscard]] int unfinished_dismiss(struct ledger *ledger, struct store_command *move,
+				     struct store_operation *record, struct ledger_rule *rule);
 
 #endif

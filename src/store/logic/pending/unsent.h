@@ -17,34 +17,36 @@
 #include "store/logic/ledger.h"
 
 /* After ledger_follow(), for the settlement or move `command`. */
-int unsent_follow(struct ledger *ledger, struct store_command *command,
-		  struct store_operation *record, struct ledger_rule *rule);
+[[nodiscard]] int unsent_follow(struct ledger *ledger, struct store_command *command,
+				struct store_operation *record, struct ledger_rule *rule);
 
 /*
  * The dispatcher is about to send a suspended write that has a lock. 1: it may take *out_lock.
  * 0: another write has passed it, so it now awaits its client's retry.
  */
-int unsent_has_turn(struct ledger *ledger, struct store_command *take,
-		    struct store_operation *record, struct ledger_rule *rule,
-		    struct ledger_lock *out_lock);
+[[nodiscard]] int unsent_has_turn(struct ledger *ledger, struct store_command *take,
+				  struct store_operation *record, struct ledger_rule *rule,
+				  struct ledger_lock *out_lock);
 
 /* Whether a returned budget can be had again. Otherwise its refusal, with command->view. */
-int unsent_judge_budget(struct ledger *ledger, struct store_command *command,
-			const struct store_operation *record, const struct ledger_rule *rule);
+[[nodiscard]] int unsent_judge_budget(struct ledger *ledger, struct store_command *command,
+				      const struct store_operation *record,
+				      const struct ledger_rule *rule);
 
 /*
  * An attempt of a queued write has begun, by the claim `retry` or else by the dispatcher. Takes a
  * returned budget, and ends a suspension.
  */
-int unsent_begin_attempt(struct ledger *ledger, const struct store_command *retry,
-			 struct store_operation *record, struct ledger_rule *rule);
+[[nodiscard]] int unsent_begin_attempt(struct ledger *ledger, const struct store_command *retry,
+				       struct store_operation *record, struct ledger_rule *rule);
 
 /* Hands a suspended write to the dispatcher, at the back of its lock's queue. */
-int unsent_resume(struct ledger *ledger, struct store_command *command,
-		  struct store_operation *record, struct ledger_rule *rule);
+[[nodiscard]] int unsent_resume(struct ledger *ledger, struct store_command *command,
+				struct store_operation *record, struct ledger_rule *rule);
 
 /* A move with `resumes`. STORE_LOST: the write is not suspended. Or a budget or cap refuses. */
-int unsent_resume_by_operator(struct ledger *ledger, struct store_command *move,
-			      struct store_operation *record, struct ledger_rule *rule);
+[[nodiscard]] int unsent_resume_by_operator(struct ledger *ledger, struct store_command *move,
+					    struct store_operation *record,
+					    struct ledger_rule *rule);
 
 #endif

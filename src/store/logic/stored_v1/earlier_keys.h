@@ -5,10 +5,10 @@
 #include "store/logic/ledger.h"
 
 /* For the lookups from LOOKUP_PLAIN_KEY on. 0, STORE_ABSENT, or a failure. */
-int earlier_keys_find(struct ledger *ledger, const struct store_command *claim,
-		      struct declared_lookup *lookup, int64_t *out_op);
+[[nodiscard]] int earlier_keys_find(struct ledger *ledger, const struct store_command *claim,
+				    struct declared_lookup *lookup, int64_t *out_op);
 
 /* 0; STORE_CREDENTIAL_CHANGED with the write that has definitions.origin; a failure. */
-int earlier_keys_check_origin(struct ledger *ledger, struct store_command *claim);
+[[nodiscard]] int earlier_keys_check_origin(struct ledger *ledger, struct store_command *claim);
 
 #endif

@@ -5,10 +5,10 @@
 #include "store/logic/ledger.h"
 
 /* Sets is_in_task and remembered_by from key->write. 1 if either applies, 0, or a failure. */
-int remembered_describe(struct ledger *ledger, const struct ledger_rule *rule,
-			struct live_key *key);
+[[nodiscard]] int remembered_describe(struct ledger *ledger, const struct ledger_rule *rule,
+				      struct live_key *key);
 
 /* STORE_PERMIT without frees_key: the write is no longer remembered. */
-int remembered_permit(struct ledger *ledger, struct store_command *command);
+[[nodiscard]] int remembered_permit(struct ledger *ledger, struct store_command *command);
 
 #endif
