@@ -105,7 +105,7 @@ upstreams:
     # for each gap in a streamed response. A write that times out after being sent has an
     # unknown outcome. Unless it is set, a write with a downstream_key gets 30s, and one
     # with finish at most half of what finish leaves after probe.settle. Range: 10ms to 1h.
-    timeout: 10m
+    # timeout: 10m
     # Timeout for connecting, including DNS and the TLS handshake. The default is capped at
     # timeout. Range: 10ms to 5m.
     connect_timeout: 5s
@@ -285,7 +285,7 @@ auth:
 tokens:
   # Request header that carries the idempotency key. If this is not set, X-Idempotency-Key
   # also counts.
-  header: Idempotency-Key
+  # header: Idempotency-Key
   # Headers that may differ between a request and its retries or status queries, in addition
   # to built-in ones such as request ids and dates. A final `*` matches any text. Never list
   # a header that identifies a caller.

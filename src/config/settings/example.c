@@ -85,10 +85,18 @@ static int write_heading(FILE *out, struct str section, struct str last)
 	return INDENT;
 }
 
+/* A file that sets one of these, even to its default, overrides a rule that its help describes. */
+static bool has_conditional_default(const struct setting *setting)
+{
+	return strcmp(setting->name, "upstreams.*.timeout") == 0 ||
+	       strcmp(setting->name, "tokens.header") == 0;
+}
+
 static void write_setting(FILE *out, const struct setting *setting, const char *own, int indent)
 {
 	const char *dot = strrchr(setting->name, '.');
-	bool is_live = setting->default_value || setting->is_required;
+	bool is_live = (setting->default_value && !has_conditional_default(setting)) ||
+		       setting->is_required;
 	const char *value = own			     ? own
 			    : setting->default_value ? setting->default_value
 						     : setting->example;

@@ -63,6 +63,11 @@ def test_a_starting_file_protects_writes(client_of, upstream, tmp_path, source):
         (([201, 201, 422, 403], 1) if source == 'import' else (4 * [201], 4))
 
 
+def test_the_example_overrides_no_conditional_default():
+    settings = yaml.safe_load(command('config', 'example').stdout)
+    assert 'timeout' not in settings['upstreams']['default'] and 'header' not in settings['tokens']
+
+
 def test_the_starters_comments_work(client_of, upstream, tmp_path):
     starter = command('config', 'example', '--starter').stdout
     text = re.sub(r'(?m)^( *)# ( *\w+:)', r'\1\2', starter).replace('https://ntfy.example.com', upstream.url)
