@@ -38,6 +38,23 @@ static struct ended_call *ended_of(struct enclosing_call *call)
 	return call->stage == CALL_AT_SERVER ? NULL : list_entry(call, struct ended_call, call);
 }
 
+static bool is_success(const struct mcp_message *response)
+{
+	return response && response->result.len &&
+	       !str_equal(SPAN_AT(response->result, "isError"), STR("true"));
+}
+
+/* Its model is told to call again for one write, which must not repeat the call's other writes. */
+static void keep_successes(struct enclosing_call *call)
+{
+	struct call_given *given = (struct call_given *)call->given.at;
+
+	for (size_t i = 0; i < call->given.len / sizeof(*given); i++) {
+		if (given[i].report == REPORTS_SUCCESS)
+			given[i].report = REPORTS_NOTHING;
+	}
+}
+
 void mcp_ended_call_add(struct mcp_rpc *rpc, const struct mcp_message *response)
 {
 	struct mcp_session *session = rpc->session;
@@ -55,6 +72,8 @@ void mcp_ended_call_add(struct mcp_rpc *rpc, const struct mcp_message *response)
 		buf_fini(&call->given);
 		return;
 	}
+	if (response && call->problem && (call->open.tie == TIE_ONLY || !is_success(response)))
+		keep_successes(call);
 	ended->call = *call;
 	call->arguments = call->given = (struct buf){0};
 	memcpy(ended->run, session->hello.own_run, RUN_ID_SIZE);
@@ -68,8 +87,7 @@ void mcp_ended_call_add(struct mcp_rpc *rpc, const struct mcp_message *response)
 	list_append(&session->hub->attach->calls, &ended->call.link);
 	if (response && rpc->call)
 		rpc->call->ended_call = call->number;
-	if (response && !call->needs_client && response->result.len &&
-	    !str_equal(SPAN_AT(response->result, "isError"), STR("true"))) {
+	if (!call->needs_client && is_success(response)) {
 		ended->call.stage = CALL_DELIVERED;
 		store_reports(session->hub);
 	}

@@ -127,6 +127,35 @@ def test_equal_writes_of_one_call_are_both_made(shell: Shell, upstream: Upstream
     assert len(api.writes) == 2
 
 
+@pytest.mark.every_case
+@pytest.mark.parametrize('fault', [drop(), answer(502, works=False)], ids=['made', 'not made'])
+def test_retry_for_a_second_write_does_not_repeat_the_first(shell: Shell, upstream: Upstream, fault: Fault) -> None:
+    api = Api(upstream, 'stripe')
+    client, steps = connect(shell, api), [api.step('{uuid}'), {**api.step('{uuid}'), 'json': {'amount': 1}}]
+    api.faults += [answer(200, JSON, b'{"id": 1}'), fault]
+    assert is_refusal(client.call('create_issue', steps=steps), 'outcome-unknown')
+    assert not client.call('create_issue', steps=steps).get('isError') and len(api.writes) == 2
+    assert not client.call('create_issue', steps=steps).get('isError') and len(api.writes) == 4
+
+
+@moves_clock
+@pytest.mark.every_case
+@pytest.mark.parametrize('hours, writes', [(22, 1), (24, 2)])
+def test_lost_result_waits_while_the_api_keeps_the_key(shell: Shell, upstream: Upstream, hours: int,
+                                                       writes: int) -> None:
+    shell.use(clock := Clock(shell.home))
+    api = Api(upstream, 'resend')
+    client = connect(shell, api, tokens={'retention': '7d'})
+    client.result(call := client.begin('create_issue', steps=[api.step('{uuid}')]))
+    client.send(method='notifications/cancelled', params={'requestId': call})
+    client.close()
+    shell.stop_gateway()
+    clock.advance(3600 * hours)
+    client = connect(shell, api, tokens={'retention': '7d'})
+    assert not api.pay(client, is_keyed=True).get('isError') and len(api.writes) == writes
+    assert not api.pay(client, is_keyed=True).get('isError') and len(api.writes) == writes + 1
+
+
 @moves_clock
 @pytest.mark.every_case
 def test_retry_is_sent_anew_only_once_the_api_forgets_the_key(shell: Shell, upstream: Upstream) -> None:

@@ -136,11 +136,16 @@ bool enclosing_call_has_result(const struct request *request, const struct opera
 
 bool enclosing_call_repeats(const struct request *request, const struct store_operation *write)
 {
-	int64_t op = id_op(&write->id);
+	int64_t op = id_op(&write->id), now_ms = env_wall_ms(request->loop->env);
 
+	if (enclosing_call_decides(request) && write->state == STATE_COMPLETED &&
+	    !write->is_reported && policy_has_downstream_key(&request->policy) &&
+	    now_ms - write->sent_ms < request->policy.downstream_key.for_ms &&
+	    now_ms < write->expires_ms)
+		return true;
 	for_each_call (call, request) {
 		if (call->first_op && call->first_op < op && op < call->own_op)
-			return env_wall_ms(request->loop->env) - write->updated_ms < LOST_US / 1000;
+			return now_ms - write->updated_ms < LOST_US / 1000;
 	}
 	return false;
 }

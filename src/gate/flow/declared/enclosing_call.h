@@ -117,7 +117,10 @@ bool enclosing_call_can_tell(const struct request *request);
 /* Had its own call that write's result before it arrived? Then it asks for another write. */
 bool enclosing_call_has_result(const struct request *request, const struct operation_id *write);
 
-/* Was that write made since a call that its own repeats, and whose outcome is unknown? */
+/*
+ * Was that write made since a call that its own repeats, and whose outcome is unknown? Or has no
+ * model had its result, while the API still has its idempotency key?
+ */
 bool enclosing_call_repeats(const struct request *request, const struct store_operation *write);
 
 /* Once its result is worded: notes a replay or a refusal at its calls, and shortens the refusal. */
