@@ -312,6 +312,7 @@ int payload_check_field(const struct payload *payload, struct str pointer, bool 
 	bool is_repeated, differs;
 	int r;
 
+	is_list |= str_ends_with(pointer, STR("/")); /* it names a parameter such as to[] */
 	if (payload->relabelled && !payload->is_form)
 		return payload_check_field(payload->relabelled, pointer, is_list, mem);
 	if (!payload->is_form && !payload->query.len)

@@ -174,8 +174,10 @@ bool init_choices_list(struct init_choices *choices)
 	return choices->all.count > 0;
 }
 
-/* The digest of a request's key; 0 after a message. A part that names a parameter loses its
- * pointer. */
+/*
+ * The digest of a request's key; 0 after a message. A part that names a route parameter loses its
+ * pointer, and one that the request repeats is named as a list.
+ */
 static int64_t read_key(struct init_write *write, const struct traced_request *request,
 			struct arena *mem)
 {
@@ -191,6 +193,13 @@ static int64_t read_key(struct init_write *write, const struct traced_request *r
 
 		if (part->pointer.len && payload_field(&payload, part->pointer, mem, &value) == 0) {
 			hasher_add_part(&hasher, value);
+			if (payload_check_field(&payload, part->pointer,
+						str_ends_with(part->name, STR("...")),
+						mem) == PAYLOAD_REPEATED)
+				part->name = arena_printf(mem, "%.*s...",
+							  STR_ARG(str_contains(part->name, STR("["))
+									  ? part->pointer
+									  : part->name));
 		} else if (str_starts_with_nocase(part->name, STR("header:"))) {
 			hasher_add_part(&hasher, arena_printf(mem, "%p", (const void *)request));
 		} else if (str_contains(write->route,

@@ -148,9 +148,24 @@ static bool holds_token(const struct naming *naming)
 	       (token.len == pointer.len || token.at[pointer.len] == '/');
 }
 
+/* `to...` is the field `to` as a list. Only its name shows that, so its keys stay the same. */
+static int find_list(struct naming *naming)
+{
+	const struct str written = naming->name;
+	int r;
+
+	naming->name = arena_str(&naming->reading->settings->mem,
+				 str_cut(written, written.len - strlen("...")));
+	r = naming->name.at ? find_part(naming) : fail(FAIL_MEMORY);
+	naming->name = naming->part.name = written;
+	return r;
+}
+
 int naming_take(struct naming *naming)
 {
-	int r = find_part(naming);
+	bool is_list = strcmp(naming->key, "unique.by") == 0 && naming->name.len > strlen("...") &&
+		       str_ends_with(naming->name, STR("..."));
+	int r = is_list ? find_list(naming) : find_part(naming);
 
 	if (r != 0)
 		return r;

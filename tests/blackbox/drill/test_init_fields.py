@@ -63,6 +63,14 @@ def test_suggested_pointer_stops_the_duplicate(user):
     assert len(user.api.runs[-1]) == 2
 
 
+def test_repeated_parameter_is_written_as_a_list(user):
+    script = 'curl -fs $API/mails -F to=a -F to=b -F subject=s\ncurl -fs $API/mails -F to=a -F to=c -F subject=s\n'
+    assert user.init('--protect', 'POST /mails by to,subject', script=script).returncode == 0
+    assert yaml.safe_load(user.file.read_text())['actions']['mails']['unique']['by'] == ['to...', 'subject']
+    assert user.run('run', '--', *command_of(script * 2)).returncode == 0
+    assert len(user.api.runs[-1]) == 4  # two of them under init
+
+
 def test_argument_of_a_mutation_needs_its_pointer(user):
     ran = init(user, 'github', '--protect', 'op:addPullRequestReview per task', '--may-differ', 'body',
                script=mutates('addPullRequestReview', pullRequestId='PR_1', body='Fine'))

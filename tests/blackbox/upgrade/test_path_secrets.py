@@ -29,8 +29,11 @@ def test_an_unknown_write_is_resent_to_its_path(site):
     assert site.upstream.effects(f'{BOT}/resend') == 1
 
 
-def test_a_repeated_parameter_still_replays_once_it_is_a_declared_list(site):
-    declared = {'fields': {'n': {'type': 'array', 'items': {'type': 'string'}}}, 'unknown_fields': 'keep'}
+@pytest.mark.every_case
+@pytest.mark.parametrize('declared', [{'unique': {'by': ['n...']}},
+                                      {'fields': {'n': {'type': 'array', 'items': {'type': 'string'}}},
+                                       'unknown_fields': 'keep'}])
+def test_a_repeated_parameter_still_replays_once_it_is_a_declared_list(site, declared):
     site.begin(site.file(SETTINGS | {'actions': SETTINGS['actions'] | {'pay': SETTINGS['actions']['pay'] | declared}}))
     assert [site.send('POST', '/pay', LOGIN | FORM, body) for body in (b'n=4&n=5', b'n=4&n=6')] == ['replayed', 'sent']
 

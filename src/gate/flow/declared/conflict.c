@@ -11,6 +11,20 @@
 static int check_part(const struct request *request, const struct payload *payload,
 		      const struct rule_part *part);
 
+static const char *explain(struct str name, bool may_be_list, struct arena *mem)
+{
+	struct str as_list = may_be_list
+				     ? arena_printf(mem, ", or write `%.*s...` in `by` for a list",
+						    STR_ARG(name))
+				     : STR("");
+
+	return arena_printf(mem,
+			    "The request has different values for %.*s, which is part of its "
+			    "business key. Send one value%.*s.",
+			    STR_ARG(name), STR_ARG(as_list))
+		.at;
+}
+
 int declared_find_conflict(const struct request *request, struct declared_write *write)
 {
 	const struct rule_unique *unique = &request->policy.action->unique;
@@ -22,16 +36,7 @@ int declared_find_conflict(const struct request *request, struct declared_write 
 			return r;
 		if (r == 0)
 			continue;
-		write->conflict =
-			arena_printf(
-				request->mem,
-				"This request was not sent, because it has different values for "
-				"%.*s, which is part of its business key. Send one value%s.",
-				STR_ARG(unique->by[i].name),
-				r == PAYLOAD_REPEATED
-					? ", or declare a list in `fields` with `type: array`"
-					: "")
-				.at;
+		write->conflict = explain(unique->by[i].name, r == PAYLOAD_REPEATED, request->mem);
 		return write->conflict ? 0 : FAIL_MEMORY;
 	}
 	return 0;
@@ -53,14 +58,15 @@ static bool has_conflicting_lines(const struct request_sender *sender, struct st
 	return false;
 }
 
-static bool is_declared_list(const struct action *action, struct str pointer)
+static bool is_declared_list(const struct action *action, const struct rule_part *part)
 {
+	struct str pointer = part->pointer;
 	const struct action_field *field =
 		action_field_enter(action->fields, action->field_count, &pointer);
 
 	while (field && pointer.len)
 		field = action_field_enter(field->fields, field->field_count, &pointer);
-	return field && field->type == FIELD_ARRAY;
+	return str_ends_with(part->name, STR("...")) || (field && field->type == FIELD_ARRAY);
 }
 
 /* Returns as payload_check_field(). */
@@ -74,6 +80,5 @@ static int check_part(const struct request *request, const struct payload *paylo
 	if (!part->pointer.len)
 		return 0;
 	return payload_check_field(payload, part->pointer,
-				   is_declared_list(request->policy.action, part->pointer),
-				   request->mem);
+				   is_declared_list(request->policy.action, part), request->mem);
 }

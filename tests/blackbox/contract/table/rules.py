@@ -238,8 +238,9 @@ def field_with_different_values_is_refused(job):
 
 @row('http')
 def equal_values_and_lists_are_no_conflict(job):
-    own = f'invoice={job.invoice}'
-    for request in ({'suffix': f'?{own}'}, {'invoice': 7, 'suffix': '?invoice=7&invoice=%37'},
+    own, digits = f'invoice={job.invoice}', int(job.invoice[-11:], 16)
+    for request in ({'suffix': f'?{own}'},
+                    {'invoice': int(f'7{digits}'), 'suffix': f'?invoice=7{digits}&invoice=%37{digits}'},
                     {'body': f'{own}-form&{own}-form&tag=a&tag=b', 'headers': FORM, 'suffix': '?tag=c'},
                     {'body': f'invoice[]={job.invoice}&invoice[]=2', 'headers': FORM},
                     {'body': f'invoice[0]={job.invoice}&invoice[1]=2', 'headers': FORM}):
@@ -249,6 +250,22 @@ def equal_values_and_lists_are_no_conflict(job):
 @row('http', fields={'invoice': {'type': 'array', 'items': {'type': 'string'}}}, unknown_fields='keep')
 def declared_list_may_repeat_its_parameter(job):
     request = {'body': f'invoice={job.invoice}&invoice=2&amount=49', 'headers': FORM}
+    job.is_replayed(job.is_sent(**request), **request)
+
+
+@row('http', unique={'by': ['invoice...']})
+def list_in_the_key_may_repeat_its_parameter_in_any_place(job):
+    parts = multipart('b', invoice=job.invoice + '-part')
+    parts['body'] = multipart('b', invoice='2')['body'].removesuffix('--b--\r\n') + parts['body']
+    for request in (parts, {'body': f'invoice={job.invoice}&invoice=2&tag=a&tag=b', 'headers': FORM},
+                    {'invoice': ABSENT, 'suffix': f'?invoice={job.invoice}&invoice=3'}):
+        job.is_replayed(job.is_sent(**request), **request)
+    job.is_refused('body-malformed', 'different values for invoice', suffix='?invoice=4')
+
+
+@row('http', unique={'by': ['invoice[]']})
+def key_may_name_a_list_with_its_brackets(job):
+    request = {'body': f'invoice[]={job.invoice}&invoice[]=2', 'headers': FORM}
     job.is_replayed(job.is_sent(**request), **request)
 
 
