@@ -100,7 +100,8 @@ bool local_name_unused_file(const char *used)
 	if (getenv(ATTACH_DRILL_VARIABLE) || !file || !realpath(file, path) ||
 	    strcmp(path, used) == 0)
 		return false;
-	command_message("not using %s; to use it, add --config %s", file, file);
+	command_message("not using %s; to use it, add --config %s", file,
+			strcmp(file, "./" LOCAL_FILE) == 0 ? LOCAL_FILE : file);
 	return true;
 }
 

@@ -43,7 +43,7 @@ struct str init_output_name_data(const char *file, struct str first, struct aren
 }
 
 /* A file that fails its check is written all the same, because another run would write again. */
-int init_output_save(const char *file, const struct buf *text)
+static int save(const char *file, const struct buf *text)
 {
 	FILE *out = fopen(file, "wxe");
 	bool is_written = out && fwrite(text->at, 1, text->len, out) == text->len;
@@ -66,4 +66,18 @@ int init_output_save(const char *file, const struct buf *text)
 	if (r != 0)
 		command_message("wrote %s; correct the lines above before you use it", file);
 	return r == 0 ? EXIT_DONE : EXIT_NOT_SO;
+}
+
+int init_output_save(const char *file, const struct buf *text)
+{
+	char former[PATH_MAX];
+	int status;
+
+	snprintf(former, sizeof(former), "%s", found_file() ? found_file() : "");
+	status = save(file, text);
+	if (former[0] && found_file() && strcmp(former, found_file()) != 0)
+		command_message("warning: %s no longer applies here, so its writes can be made "
+				"again; to keep it, move the new actions there",
+				former);
+	return status;
 }

@@ -384,6 +384,7 @@ static const struct setting general_rows[] = {
 		 "an unsent request never gets a 2xx, and upstream errors are relayed. `auto` is "
 		 "transparent for recognised vendor SDKs and native otherwise."},
 	{.name = "error_format",
+	 .is_harmless = true,
 	 .kind = KIND_CHOICE,
 	 .at = IN(error_format),
 	 .range = "problem | json",

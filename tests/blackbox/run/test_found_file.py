@@ -105,12 +105,19 @@ def test_named_content_is_trusted_until_it_changes(project: Project) -> None:
 
 
 def test_file_of_init_is_trusted_in_every_checkout(project: Project) -> None:
-    assert project.run('init', '--host', project.user.api.host, '--protect', f'{PAY} by invoice', '--search',
-                       'GET /v1/payments?invoice={invoice}', '--', *command_of(PAYS_TWO)).returncode == 0
+    assert project.run('init', '--host', project.user.api.host, '--protect', f'{PAY} by invoice', '--same-user',
+                       '--', *command_of(PAYS_TWO)).returncode == 0
     worktree = Project(project.user, 'worktree')
     shutil.copy(project.file, worktree.file)
     assert worktree.run('run', '--', 'true').returncode == 0
     assert worktree.refuses('run', '--', 'true', HOME=str(worktree.root))
+
+
+def test_plain_file_of_init_is_harmless_after_an_edit(project: Project) -> None:
+    init = ['init', '--host', project.user.api.host, '--protect', f'{PAY} by invoice']
+    assert project.run(*init, *PAYS[1:]).returncode == 0
+    project.file.write_text(project.file.read_text().replace('for: 30d', 'for: 90d'))
+    assert '90d' in project.file.read_text() and project.run(*PAYS).returncode == 0
 
 
 def test_file_with_a_command_is_trusted_only_in_its_directory(project: Project) -> None:
@@ -206,6 +213,13 @@ def test_subdirectory_has_the_same_store(project: Project, settings: dict[str, A
     assert f'using ../../{FILE}' in project.run(*PAYS, at='src/deep').stderr and project.payments() == 2
     assert 'INV-2' in project.run('op', 'list', at='src/deep').stdout
     assert not list((project.root / 'src/deep').iterdir())
+
+
+def test_init_names_the_file_that_it_hides(project: Project) -> None:
+    init = ['init', '--host', project.user.api.host, '--protect', f'{PAY} by invoice']
+    assert 'no longer applies' not in project.run(*init, *PAYS[1:]).stderr
+    assert 'no longer applies' not in project.run(*init, '--output', 'other.yaml', *PAYS[1:], at='src').stderr
+    assert f'../{FILE} no longer applies here' in project.run(*init, *PAYS[1:], at='src').stderr
 
 
 def test_search_ends_at_the_repository_and_below_home(project: Project) -> None:
