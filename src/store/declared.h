@@ -12,8 +12,9 @@
 #include "core/rules/declared/retry.h"
 #include "store/named.h"
 #include "store/record.h"
+#include "store/reservation.h"
 
-enum lookup_kind {
+enum lookup_kind : uint8_t {
 	LOOKUP_BUSINESS_KEY,	/* by `hash` */
 	LOOKUP_OTHER_SLOT,	/* likewise, of an equal write; see gate/flow/retry/slots.c */
 	LOOKUP_IDEMPOTENCY_KEY, /* the operation that is stored under the client's key */
@@ -35,13 +36,9 @@ struct declared_lookup {
 	struct declared_hit {
 		struct store_operation
 			*record;	/* with its response, if it may be the key's write */
-		enum write_state write; /* whether or not it still holds its key */
-		bool holds_key;
-		bool is_freed;	    /* by an operator */
-		bool is_recent;	    /* under `per: content`: a repeated tool call is refused once */
-		bool is_past_hold;  /* it has been unknown for store_declared.hold_ms */
-		bool is_untold;	    /* with that: a tool call must first be told of it */
-		int64_t commit_ms;  /* with that: how much longer that call should wait; or 0 */
+		enum write_state write; /* whether or not it still reserves its key */
+		struct reservation_write stored;
+		struct reservation reservation; /* the worker decides it again for its request */
 		bool is_unreported; /* a recent background failure that no client has had */
 		bool is_declared;   /* it has a version 2 business key: `key` */
 		struct hash key;
@@ -50,12 +47,7 @@ struct declared_lookup {
 		int64_t first_content; /* of the attempt's first request that met it; or 0 */
 	} hit;
 
-	/* The write that it led to when the request arrived. Its first claim sets this. */
-	struct declared_arrival {
-		bool is_set;
-		struct operation_id write;
-		bool held_key, was_repeat_refused;
-	} arrival;
+	struct first_lookup first_lookup; /* out of the first claim, and then kept */
 
 	/* only for version 1's keys */
 	bool is_guard;			/* see NAMED_KEY_GUARD */
@@ -64,7 +56,7 @@ struct declared_lookup {
 	struct named_caller first;	/* out */
 };
 
-enum declared_step {
+enum declared_step : uint8_t {
 	DECLARED_SEND,	   /* claim a new operation, and cancel `target` if there is one */
 	DECLARED_CONTINUE, /* pick up `target` */
 	DECLARED_LOOK,	   /* only note the request at `target`, if there is one */
@@ -104,6 +96,7 @@ struct store_declared {
 	struct store_operation *ended; /* out: `awaited` in that case, and nothing else is done */
 	int64_t first_unknown; /* out: id_op() of the oldest unknown write that it follows; or 0 */
 	int64_t found;	       /* out: a digest of the hits; 0 if there is none */
+	int64_t found_ms;      /* out: when they were read */
 };
 
 #endif

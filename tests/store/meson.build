@@ -121,6 +121,9 @@ test('store old keys', executable('test_store_old_keys', 'logic/test_old_keys.c'
 test('store inbox keys', executable('test_store_inbox_keys', 'logic/test_inbox_keys.c',
   dependencies: store_dep), suite: 'store', timeout: 60)
 
+test('store reservation', executable('test_store_reservation', 'logic/test_reservation.c',
+  dependencies: [counterfoil_dep, cmocka]), suite: 'store')
+
 # Run by on-postgres.
 executable('test_store_postgres', 'postgres/test_postgres.c', dependencies: store_dep)
 

@@ -134,7 +134,8 @@ int ruled_do(struct world *world, struct store_command *claim)
 	struct store_declared *declared = claim->claim.declared;
 
 	if (world_do(world, claim) != STORE_EXISTS || !declared ||
-	    declared->lookups[0].hit.holds_key || declared->lookups[1].hit.holds_key)
+	    reservation_is_active(declared->lookups[0].hit.reservation) ||
+	    reservation_is_active(declared->lookups[1].hit.reservation))
 		return claim->result;
 	declared->seen = declared->found;
 	return world_do(world, claim);
@@ -145,7 +146,7 @@ const struct store_operation *ruled_holder(struct world *world, struct store_com
 	const struct declared_hit *hit = &claim->claim.declared->lookups[0].hit;
 
 	assert_int_equal(ruled_do(world, claim), STORE_EXISTS);
-	assert_true(hit->holds_key);
+	assert_true(reservation_is_active(hit->reservation));
 	return hit->record;
 }
 

@@ -105,7 +105,9 @@ static void look_at_identities(struct model *model)
 
 		declared->step = DECLARED_LOOK;
 		expect(model, world_do(model->world, look) == STORE_EXISTS, "a look");
-		expect(model, (hit->holds_key && hit->write != WRITE_DENIED) == is_taken(model, i),
+		expect(model,
+		       (reservation_is_active(hit->reservation) && hit->write != WRITE_DENIED) ==
+			       is_taken(model, i),
 		       "whether an identity is taken");
 		model->seen[i] = is_taken(model, i) ? 0 : declared->found;
 	}

@@ -86,8 +86,10 @@ static void claim_as(struct world *world, const char *prefix, uint32_t from, uin
 			const struct declared_lookup *lookups = commands[i].claim.declared->lookups;
 
 			assert_int_equal(commands[i].result, expected);
-			assert_int_equal(lookups[0].hit.holds_key, expected != 0);
-			assert_int_equal(lookups[1].hit.holds_key, expected && !*prefix);
+			assert_int_equal(reservation_is_active(lookups[0].hit.reservation),
+					 expected != 0);
+			assert_int_equal(reservation_is_active(lookups[1].hit.reservation),
+					 expected && !*prefix);
 		}
 		arena_fini(&world->mem);
 		arena_fini(&world->results);

@@ -24,6 +24,7 @@
 #include "gate/upstream/forward.h"
 #include "store/blocking.h"
 #include "store/logic/rules.h"
+#include "store/reservation.h"
 
 #include <sys/param.h>
 
@@ -97,10 +98,13 @@ static struct next_action action_of(enum next_step step, enum next_cause cause, 
 
 int64_t next_hold_end_ms(const struct policy *policy, const struct store_operation *write)
 {
-	if (write->state != STATE_UNKNOWN || !write->has_hold || write->is_followed ||
-	    !policy->action || !policy->action->unique.has_hold)
+	struct reservation_write stored = {write, WRITE_UNKNOWN};
+
+	if (write->state != STATE_UNKNOWN || !policy->action)
 		return 0;
-	return time_add(write->updated_ms, policy->action->unique.hold_ms);
+	stored.has_hold = policy->action->unique.has_hold;
+	stored.hold_ms = policy->action->unique.hold_ms;
+	return reservation_of(&stored, NULL, write->updated_ms).hold_end_ms;
 }
 
 static bool is_sent_after_hold(const struct next_facts *facts)

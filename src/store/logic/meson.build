@@ -15,6 +15,7 @@ sources += files(
   'keys/old_keys.c',
   'keys/origin.c',
   'keys/probed_keys.c',
+  'keys/reservation.c',
   'keys/superseded.c',
   'ledger.c',
   'ledger_approval.c',

@@ -320,7 +320,7 @@ static const char *fixed_lead(enum problem problem)
 	}
 }
 
-/* After content_keys_end_ms(), the client's retry would ask for a second write. */
+/* After its reservation ends, the client's retry would ask for a second write. */
 struct str wording_fetch_time(const struct request *request)
 {
 	const struct action *action = request->policy.action;

@@ -21,7 +21,7 @@
 
 #include <sys/param.h>
 
-static void judge_by_arrival(struct request *request, struct declared_lookup *lookup);
+static void decide_reservation(const struct request *request, struct declared_lookup *lookup);
 static int find_match(struct request *request, struct declared_match *out, bool *out_reuses);
 static enum retry_request relation_of(const struct declared_match *match);
 static bool fits_operation(const struct request *request, const struct declared_hit *hit);
@@ -74,17 +74,18 @@ static void reset_claim(struct request *request)
 }
 
 /* The call's wait is set when it first meets the write. Only mcp.wait limits it, not max_wait. */
-static unsigned untold_conditions(struct request *request, const struct declared_hit *hit)
+static unsigned reservation_conditions(struct request *request, const struct declared_hit *hit)
 {
 	int64_t waited_ms;
 
-	if (!hit->is_untold)
-		return 0;
+	if (hit->reservation.state != RESERVATION_UNWARNED)
+		return hit->reservation.state == RESERVATION_RECENT ? IF_RECENT : 0u;
 	if (!operation_id_equal(&request->declared->untold, &hit->record->id)) {
 		waited_ms = (env_monotonic_us(request->loop->env) - request->input.began_us) / 1000;
 		request->declared->untold = hit->record->id;
-		request->wait_until_ms = request->loop->now_ms +
-					 MIN(hit->commit_ms, request->input.wait_ms - waited_ms);
+		request->wait_until_ms =
+			request->loop->now_ms +
+			MIN(hit->reservation.commit_ms, request->input.wait_ms - waited_ms);
 	}
 	return IF_UNTOLD | (step_wait_is_wished(request) ? IF_MAY_COMMIT : 0u);
 }
@@ -99,8 +100,7 @@ static void describe_match(struct request *request, struct retry *retry)
 	retry->facts.write = hit->write;
 	retry->facts.request = relation_of(match);
 	retry->facts.conditions =
-		(hit->is_unreported ? IF_UNREPORTED : 0u) | (hit->is_recent ? IF_RECENT : 0u) |
-		untold_conditions(request, hit) |
+		(hit->is_unreported ? IF_UNREPORTED : 0u) | reservation_conditions(request, hit) |
 		(hit->write == WRITE_UNSENT && fits_operation(request, hit) ? IF_CONTINUABLE : 0u);
 	request->decided.write = hit->record->id;
 	request->decided.is_keyed_retry = match->is_keyed_retry;
@@ -131,7 +131,7 @@ bool business_key_compare(struct request *request, struct retry *retry, enum ste
 		return compare_own(request, retry, out_step);
 	reset_claim(request);
 	for (size_t i = 0; i < claim->count; i++)
-		judge_by_arrival(request, &claim->lookups[i]);
+		decide_reservation(request, &claim->lookups[i]);
 	r = slots_select(request);
 	if (r == SLOTS_ADDED)
 		return go_to(STEP_RECLAIM, out_step);
@@ -271,44 +271,26 @@ static bool has_client_key(const struct store_declared *claim, const struct stor
 	return false;
 }
 
-static bool is_live_content_write(const struct declared_hit *hit)
+/* Adds what only the worker knows about the request. The time stays that of the store's read. */
+static void decide_reservation(const struct request *request, struct declared_lookup *lookup)
 {
-	return hit->record && hit->record->is_per_content && !hit->is_freed &&
-	       write_may_happen(hit->write);
-}
-
-/*
- * Under `per: content`, a write keeps its key for a request that arrived before that key ended, or
- * that has its idempotency key. Likewise, a tool call is refused if it arrived before the refusal.
- * A server's write also keeps it for the repeat of a call that gave no result.
- * But an unknown write keeps nothing past its `hold`.
- */
-static void judge_by_arrival(struct request *request, struct declared_lookup *lookup)
-{
-	const struct declared_arrival *arrival = &lookup->arrival;
+	const struct store_declared *claim = &request->declared->claim;
 	struct declared_hit *hit = &lookup->hit;
 	const struct store_operation *write = hit->record;
-	bool is_in_call = request->declared->claim.is_in_call;
+	struct reservation_request facts = {lookup->first_lookup, request->input.is_tool_call,
+					    claim->is_in_call};
 
-	if (is_in_call && hit->is_past_hold && !write->is_followed &&
-	    call_write_holds_retry(request, write)) {
-		hit->is_past_hold = hit->is_untold = false;
-		hit->holds_key = true;
-	}
-	hit->is_untold = hit->is_untold && (request->input.is_tool_call || is_in_call) &&
-			 (!arrival->was_repeat_refused || !write->was_repeat_refused ||
-			  !operation_id_equal(&arrival->write, &write->id) ||
-			  delivery_is_later(request, &write->id, REPORTS_UNKNOWN));
-	if (!is_live_content_write(hit) || hit->is_past_hold)
-		return;
-	hit->holds_key |=
-		arrival->held_key || !operation_id_equal(&arrival->write, &write->id) ||
-		has_client_key(&request->declared->claim, write) ||
-		enclosing_call_repeats(request, write) ||
-		(write->is_reported && delivery_is_later(request, &write->id, REPORTS_SUCCESS));
-	hit->is_recent &= request->input.is_tool_call && !hit->holds_key &&
-			  (!arrival->was_repeat_refused ||
-			   delivery_is_later(request, &write->id, REPORTS_REPEAT));
+	if (!write || reservation_is_active(hit->reservation))
+		return; /* no request can end a reservation */
+	facts.awaits_probe = claim->is_in_call && reservation_is_past_hold(hit->reservation) &&
+			     call_write_holds_retry(request, write);
+	facts.repeats_key = has_client_key(claim, write);
+	facts.repeats_lost_call = enclosing_call_repeats(request, write);
+	facts.precedes_result = delivery_is_later(request, &write->id, REPORTS_SUCCESS);
+	facts.precedes_warning =
+		delivery_is_later(request, &write->id,
+				  hit->write == WRITE_UNKNOWN ? REPORTS_UNKNOWN : REPORTS_REPEAT);
+	hit->reservation = reservation_of(&hit->stored, &facts, claim->found_ms);
 }
 
 static bool is_of_action(const struct request *request, const struct store_operation *write)
@@ -356,8 +338,8 @@ static int compare(struct request *request, const struct declared_lookup *lookup
 /* Under several definitions a key can have several writes. The one that stops the most counts. */
 static int rank_of(const struct declared_hit *hit)
 {
-	if (!hit || !hit->holds_key)
-		return hit && (hit->is_unreported || hit->is_recent || hit->is_untold);
+	if (!hit || !reservation_is_active(hit->reservation))
+		return hit && (hit->is_unreported || reservation_stops_request(hit->reservation));
 	if (write_may_happen(hit->write) || hit->write == WRITE_FORBIDDEN)
 		return 3;
 	return hit->write == WRITE_UNSENT ? 2 : 1;
@@ -383,8 +365,10 @@ static bool is_better(const struct declared_match *match, const struct declared_
 /* After its `hold`, a write stops only a tool call of its own caller, until that has been told. */
 static bool is_passed(const struct declared_match *match)
 {
-	return match->hit->is_past_hold &&
-	       !(match->hit->is_untold && match->sender.relation == SENDER_SAME);
+	enum reservation_state state = match->hit->reservation.state;
+
+	return state == RESERVATION_PAST_HOLD ||
+	       (state == RESERVATION_UNWARNED && match->sender.relation != SENDER_SAME);
 }
 
 static int find_match(struct request *request, struct declared_match *out, bool *out_reuses)
@@ -401,12 +385,12 @@ static int find_match(struct request *request, struct declared_match *out, bool 
 		if (!write || (out->hit && out->hit->record == write) ||
 		    (!is_by_key && !rank_of(match.hit)) ||
 		    (lookup->kind == LOOKUP_REPLAYED_KEY && !match.hit->is_declared &&
-		     !match.hit->holds_key) ||
+		     !reservation_is_active(match.hit->reservation)) ||
 		    (lookup->kind == LOOKUP_IDEMPOTENCY_KEY && !is_of_action(request, write) &&
 		     !earlier_is_version_1_retry(request, write)))
 			continue;
-		match.is_keyed_retry =
-			is_live_content_write(match.hit) && has_client_key(claim, write);
+		match.is_keyed_retry = reservation_keeps_retries(&match.hit->stored) &&
+				       has_client_key(claim, write);
 		r = compare(request, lookup, &match);
 		if (r != 0)
 			return r;
@@ -479,9 +463,11 @@ static struct operation_id find_followed(const struct request *request)
 		if (!hit->record || claim->lookups[i].kind == LOOKUP_SIGNER_KEY)
 			continue;
 		if (is_by_client_key(&claim->lookups[i])) {
-			if (!keyed && hit->is_past_hold && is_of_action(request, hit->record))
+			if (!keyed && reservation_is_past_hold(hit->reservation) &&
+			    is_of_action(request, hit->record))
 				keyed = hit->record;
-		} else if ((hit->is_past_hold || hit->record->has_lapsed_key) &&
+		} else if ((reservation_is_past_hold(hit->reservation) ||
+			    hit->record->has_lapsed_key) &&
 			   (!found ||
 			    memcmp(&hit->record->id, &found->id, sizeof(found->id)) > 0)) {
 			found = hit->record;

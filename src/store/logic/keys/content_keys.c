@@ -1,85 +1,12 @@
-/* The times of "Writes without an ID" in docs/reference/contract.md (see content_keys.h). */
+/* Stores and reads when a per-content write that stays unknown loses its key (content_keys.h). */
 #include "store/logic/keys/content_keys.h"
 
-#include "store/logic/rules.h"
-
 #include <sys/param.h>
-
-enum { REFUSAL_MS = 10 * 60 * 1000, HOUR_MS = 60 * 60 * 1000 };
-
-#define FORBIDDEN_MS (INT64_C(30) * 24 * HOUR_MS)
 
 /* 0 without `for`. */
 static int64_t for_ms(const struct store_operation *record, const struct ledger_rule *rule)
 {
 	return rule->until_ms - record->created_ms;
-}
-
-/* Its client was told to go on, so it is not expected to fetch the result. */
-static bool was_finished(const struct store_operation *record, const struct ledger_rule *rule)
-{
-	return (rule->flags & (RULE_FINISHES | RULE_STOPPED)) == RULE_FINISHES &&
-	       record->was_uncertain;
-}
-
-int64_t content_keys_end_ms(const struct store_operation *record, const struct ledger_rule *rule)
-{
-	int64_t ms = for_ms(record, rule);
-
-	if (record->blocks_retries || record_is_forbidden(record))
-		ms = ms ? MAX(ms, HOUR_MS) : FORBIDDEN_MS;
-	else if (record->state != STATE_COMPLETED)
-		ms = HOUR_MS;
-	else if (!(rule->flags & RULE_REPORTED) && !was_finished(record, rule))
-		ms = MAX(ms, HOUR_MS);
-	return time_add(record->updated_ms, ms);
-}
-
-void content_keys_judge(const struct store_operation *record, const struct ledger_rule *rule,
-			int64_t now_ms, struct declared_hit *hit)
-{
-	int64_t accepted_ms = record->job.accepted_ms;
-	bool has_result = write_is_done(hit->write) || (hit->write == WRITE_UNKNOWN && accepted_ms);
-
-	if (hit->is_freed || hit->write == WRITE_FAILED || rule->flags & RULE_FOLLOWED)
-		return;
-	if (has_result && record->is_reported && !for_ms(record, rule))
-		hit->is_recent =
-			write_is_done(hit->write) &&
-			now_ms - (accepted_ms ? accepted_ms : record->updated_ms) < REFUSAL_MS;
-	else if (operation_is_open(record->state))
-		hit->holds_key = !record->lapse_ms || now_ms < record->lapse_ms;
-	else
-		hit->holds_key = now_ms < content_keys_end_ms(record, rule);
-}
-
-/* Whether the caller was told depends on when its request arrived, which the worker knows. */
-static void judge_telling(const struct store_declared *declared, int64_t now_ms,
-			  struct declared_hit *hit)
-{
-	const struct store_operation *record = hit->record;
-	int64_t age_ms;
-
-	if (!hit->is_past_hold || hit->is_freed || record->is_followed)
-		return;
-	age_ms = MAX(now_ms - record->updated_ms, 0);
-	hit->is_untold = age_ms < declared->hold_ms + HOUR_MS;
-	hit->commit_ms = MAX(record->updated_ms - record->sent_ms - age_ms, 0);
-	if (record->reason_code == REASON_STOPPED)
-		hit->commit_ms = 0; /* it has had that time since its stop */
-}
-
-/* Without a duration the clock does not matter, even if it was set back. */
-void content_keys_judge_hold(const struct store_declared *declared, int64_t now_ms,
-			     struct declared_hit *hit)
-{
-	const struct store_operation *record = hit->record;
-
-	hit->is_past_hold =
-		declared->has_hold && record->has_hold && record->state == STATE_UNKNOWN &&
-		(!declared->hold_ms || time_add(record->updated_ms, declared->hold_ms) <= now_ms);
-	hit->holds_key &= !hit->is_past_hold;
-	judge_telling(declared, now_ms, hit);
 }
 
 int content_keys_read_open_end(struct ledger *ledger, const struct store_operation *record,
@@ -140,7 +67,8 @@ int content_keys_begin(struct ledger *ledger, struct store_command *claim)
 
 		if (earlier && (operation_id_equal(&earlier->id, &declared->follows) ||
 				(lookup->kind == LOOKUP_BUSINESS_KEY &&
-				 (lookup->hit.is_past_hold || earlier->has_lapsed_key))))
+				 (reservation_is_past_hold(lookup->hit.reservation) ||
+				  earlier->has_lapsed_key))))
 			r = mark_followed(ledger, earlier);
 	}
 	return r;

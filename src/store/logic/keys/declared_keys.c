@@ -1,5 +1,5 @@
 /*
- * Says how long a write has its business key, and notes its retries (see declared_keys.h).
+ * Reads what decides a write's reservation, and notes its retries (see declared_keys.h).
  *
  * A key is the identity in its operation's rule row, so a first write appends rows and adds no
  * alias. Only a signed one does, or a later request with another idempotency key or attempt.
@@ -13,14 +13,12 @@
 
 #include <sys/param.h>
 
-/* `for` after its outcome, so that a late outcome still reaches a retry. */
-static int64_t key_end_ms(const struct store_operation *record, const struct ledger_rule *rule)
+static struct reservation_write stored_write(const struct store_operation *record,
+					     const struct ledger_rule *rule,
+					     enum approval_stand stand)
 {
-	if (!(rule->flags & RULE_DECLARED) || operation_is_open(record->state))
-		return rule->until_ms;
-	if (rule->flags & RULE_PER_CONTENT)
-		return content_keys_end_ms(record, rule);
-	return time_add(rule->until_ms, MAX(record->updated_ms - record->created_ms, 0));
+	return (struct reservation_write){record, record_write_state(record, stand), rule->flags,
+					  rule->until_ms};
 }
 
 static int64_t unreported_end_ms(const struct store_operation *record)
@@ -31,85 +29,95 @@ static int64_t unreported_end_ms(const struct store_operation *record)
 void declared_keys_retain(struct store_operation *record, const struct ledger_rule *rule,
 			  enum approval_stand stand)
 {
+	const struct reservation_write write = stored_write(record, rule, stand);
+
 	if (rule->flags & RULE_DECLARED && operation_is_terminal(record->state) &&
-	    record_write_state(record, stand) != WRITE_FAILED)
-		record->expires_ms = MAX(record->expires_ms, key_end_ms(record, rule));
+	    write.state != WRITE_FAILED)
+		record->expires_ms = MAX(record->expires_ms,
+					 reservation_of(&write, NULL, record->updated_ms).end_ms);
 	else if (rule->flags & RULE_SENT_IN_BACKGROUND && record->state == STATE_FAILED)
 		record->expires_ms = MAX(record->expires_ms, unreported_end_ms(record));
 }
 
-/*
- * Version 2 holds the retries of an open version 1 write beyond its key's end. They must then get
- * its result, so that key lasts while the write is retained.
- */
-static int64_t held_until_ms(const struct store_operation *record, const struct ledger_rule *rule)
-{
-	if (!rule->until_ms)
-		return record->expires_ms;
-	if (rule->flags & RULE_DECLARED || record->updated_ms < rule->until_ms)
-		return key_end_ms(record, rule);
-	return MIN(record->expires_ms,
-		   time_add(rule->until_ms, record->updated_ms - record->created_ms));
-}
-
-/* Without a business key, a write holds its idempotency key while it is retained. */
-int declared_keys_read_standing(struct ledger *ledger, const struct store_operation *record,
-				int64_t now_ms, struct declared_hit *hit)
+/* Only a cancelled write's approval matters. For any other, *out_stand is 0. */
+[[nodiscard]] static int read_stand(struct ledger *ledger, const struct store_operation *record,
+				    enum approval_stand *out_stand)
 {
 	struct store_approval approval = {0};
-	int64_t op = id_op(&record->id), end_ms;
-	struct ledger_rule rule;
 	struct hash unused;
 	int r = 0;
 
 	if (record->is_asked && record->state == STATE_CANCELLED)
-		r = ledger->rows->approval_get(ledger, op, NULL, &approval, &unused, NULL);
-	if (r >= 0)
+		r = ledger->rows->approval_get(ledger, id_op(&record->id), NULL, &approval, &unused,
+					       NULL);
+	*out_stand = approval.stand;
+	return MIN(r, 0);
+}
+
+[[nodiscard]] static int read_reservation(struct ledger *ledger,
+					  const struct store_operation *record,
+					  const struct store_declared *claim, int64_t now_ms,
+					  struct declared_hit *hit)
+{
+	int64_t op = id_op(&record->id);
+	struct ledger_rule rule;
+	int r = read_stand(ledger, record, &hit->stand);
+
+	if (r == 0)
 		r = ledger_read_rule(ledger, op, &rule);
 	if (r < 0)
 		return r;
-	hit->stand = approval.stand;
-	hit->write = record_write_state(record, approval.stand);
-	hit->is_declared = rule.flags & RULE_DECLARED;
 	hit->key = rule.identity;
-	hit->is_unreported =
-		record_has_unreported_failure(record) && ledger->now_ms < unreported_end_ms(record);
-	if (record->is_per_content) {
-		r = operation_is_open(record->state) ? 0 : freed_keys_find(ledger, op, NULL);
-		hit->is_freed = r > 0;
-		content_keys_judge(record, &rule, now_ms, hit);
-		return MIN(r, 0);
-	}
-	hit->holds_key = operation_is_open(record->state);
-	end_ms = held_until_ms(record, &rule);
-	if (hit->holds_key || hit->write == WRITE_FAILED ||
-	    (!hit->is_declared && !write_is_done(hit->write)) || end_ms <= now_ms)
+	hit->stored = stored_write(record, &rule, hit->stand);
+	hit->stored.has_hold = claim && claim->has_hold;
+	hit->stored.hold_ms = claim ? claim->hold_ms : 0;
+	hit->reservation = reservation_of(&hit->stored, NULL, now_ms);
+	/* Whether an operator has freed the key costs a read, so ask only if that can matter. */
+	if (operation_is_open(record->state) ||
+	    !(record->is_per_content || reservation_is_active(hit->reservation)))
 		return 0;
 	r = freed_keys_find(ledger, op, NULL);
-	hit->holds_key = r == 0;
+	hit->stored.is_freed = r > 0;
+	hit->reservation = reservation_of(&hit->stored, NULL, now_ms);
 	return MIN(r, 0);
+}
+
+int declared_keys_read_hit(struct ledger *ledger, const struct store_declared *claim,
+			   int64_t now_ms, struct declared_hit *hit)
+{
+	const struct store_operation *record = hit->record;
+	int r = read_reservation(ledger, record, claim, now_ms, hit);
+
+	hit->write = hit->stored.state;
+	hit->is_declared = hit->stored.rule_flags & RULE_DECLARED;
+	hit->is_unreported =
+		record_has_unreported_failure(record) && ledger->now_ms < unreported_end_ms(record);
+	return r;
 }
 
 int declared_keys_holds(struct ledger *ledger, const struct store_operation *record, int64_t now_ms)
 {
 	struct declared_hit hit = {0};
-	int r = declared_keys_read_standing(ledger, record, now_ms, &hit);
+	int r = read_reservation(ledger, record, NULL, now_ms, &hit);
 
-	return r < 0 ? r : hit.holds_key;
+	return r < 0 ? r : reservation_is_active(hit.reservation);
 }
 
 int declared_keys_read_end(struct ledger *ledger, const struct store_operation *record,
 			   const struct ledger_rule *rule, int64_t *out_ms)
 {
-	struct declared_hit hit = {0};
-	int r = 0;
+	struct reservation_write write;
+	enum approval_stand stand;
+	int r;
 
 	if (record->is_per_content && operation_is_open(record->state))
 		return content_keys_read_open_end(ledger, record, rule, out_ms);
-	if (rule->flags & RULE_DECLARED &&
-	    (record->state == STATE_FAILED || record->state == STATE_CANCELLED))
-		r = declared_keys_read_standing(ledger, record, ledger->now_ms, &hit);
-	*out_ms = hit.write == WRITE_FAILED ? record->updated_ms : key_end_ms(record, rule);
+	*out_ms = rule->until_ms;
+	if (!(rule->flags & RULE_DECLARED) || operation_is_open(record->state))
+		return 0;
+	r = read_stand(ledger, record, &stand);
+	write = stored_write(record, rule, stand);
+	*out_ms = reservation_of(&write, NULL, ledger->now_ms).end_ms;
 	return r;
 }
 

@@ -4,10 +4,9 @@
 
 #include "store/logic/ledger.h"
 
-/* Fills what the hit says about its record's state and key. 0, or a failure. */
-[[nodiscard]] int declared_keys_read_standing(struct ledger *ledger,
-					      const struct store_operation *record, int64_t now_ms,
-					      struct declared_hit *hit);
+/* Fills what `hit` says about its record's state and key. 0, or a failure. */
+[[nodiscard]] int declared_keys_read_hit(struct ledger *ledger, const struct store_declared *claim,
+					 int64_t now_ms, struct declared_hit *hit);
 
 /* Stores the claim's replayed key and first content with this operation. 0, or a failure. */
 [[nodiscard]] int declared_keys_note(struct ledger *ledger, const struct store_command *claim,

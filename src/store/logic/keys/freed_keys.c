@@ -63,7 +63,8 @@ int freed_keys_pass_on(struct ledger *ledger, struct store_command *claim)
 	for (size_t i = 0; r == 0 && i < declared->count; i++) {
 		const struct declared_lookup *lookup = &declared->lookups[i];
 
-		if (write_is_done(lookup->hit.write) && !lookup->hit.holds_key &&
+		if (write_is_done(lookup->hit.write) &&
+		    !reservation_is_active(lookup->hit.reservation) &&
 		    lookup->kind != LOOKUP_IDEMPOTENCY_KEY && lookup->kind != LOOKUP_REPLAYED_KEY &&
 		    lookup->kind != LOOKUP_SIGNER_KEY)
 			r = add_to_list(ledger, key, id_op(&lookup->hit.record->id));

@@ -8,7 +8,6 @@
 #include "store/logic/keys/lookup.h"
 
 #include "base/err.h"
-#include "store/logic/keys/content_keys.h"
 #include "store/logic/keys/declared_keys.h"
 #include "store/logic/keys/definitions.h"
 #include "store/logic/keys/gap.h"
@@ -179,16 +178,6 @@ static int read_details(struct ledger *ledger, struct store_command *claim,
 	return 0;
 }
 
-static int judge_hit(struct ledger *ledger, const struct store_command *claim, int64_t now_ms,
-		     struct declared_hit *hit)
-{
-	int r = declared_keys_read_standing(ledger, hit->record, now_ms, hit);
-
-	if (r == 0)
-		content_keys_judge_hold(claim->claim.declared, now_ms, hit);
-	return r;
-}
-
 static int read_hit(struct ledger *ledger, struct store_command *claim, int64_t op,
 		    struct declared_lookup *lookup)
 {
@@ -203,9 +192,9 @@ static int read_hit(struct ledger *ledger, struct store_command *claim, int64_t 
 	}
 	r = ledger_read(ledger, op, claim->mem, &hit->record);
 	if (r == 0)
-		r = judge_hit(ledger, claim, ledger->now_ms, hit);
-	if (r != 0 || (lookup->kind != LOOKUP_OWN && !hit->holds_key && !hit->is_unreported &&
-		       !hit->record->is_per_content))
+		r = declared_keys_read_hit(ledger, claim->claim.declared, ledger->now_ms, hit);
+	if (r != 0 || (lookup->kind != LOOKUP_OWN && !reservation_is_active(hit->reservation) &&
+		       !hit->is_unreported && !hit->record->is_per_content))
 		return r;
 	return read_details(ledger, claim, hit);
 }
@@ -238,18 +227,18 @@ static int64_t digest_hit(int64_t before, size_t index, const struct declared_hi
 				 id_op(&hit->record->id),
 				 state_for_step(hit->write),
 				 hit->record->epoch,
-				 hit->holds_key,
+				 reservation_is_active(hit->reservation),
 				 hit->first_content};
 
 	return hash_to_int(str_of((const char *)facts, sizeof(facts)));
 }
 
-static struct declared_arrival arrival_at(const struct declared_hit *hit)
+static struct first_lookup first_lookup_of(const struct declared_hit *hit)
 {
 	if (!hit->record)
-		return (struct declared_arrival){.is_set = true};
-	return (struct declared_arrival){true, hit->record->id, hit->holds_key,
-					 hit->record->was_repeat_refused};
+		return (struct first_lookup){.is_set = true};
+	return (struct first_lookup){true, hit->record->id, reservation_is_active(hit->reservation),
+				     hit->record->was_repeat_refused};
 }
 
 int lookup_refresh(struct ledger *ledger, struct store_command *claim)
@@ -257,6 +246,7 @@ int lookup_refresh(struct ledger *ledger, struct store_command *claim)
 	struct store_declared *declared = claim->claim.declared;
 
 	declared->found = 0;
+	declared->found_ms = ledger->now_ms;
 	for (size_t i = 0; i < declared->count; i++) {
 		struct declared_lookup *lookup = &declared->lookups[i];
 		int64_t op = 0;
@@ -267,8 +257,8 @@ int lookup_refresh(struct ledger *ledger, struct store_command *claim)
 			r = read_hit(ledger, claim, op, lookup);
 		if (r < 0)
 			return r;
-		if (!lookup->arrival.is_set)
-			lookup->arrival = arrival_at(&lookup->hit);
+		if (!lookup->first_lookup.is_set)
+			lookup->first_lookup = first_lookup_of(&lookup->hit);
 		if (lookup->hit.record)
 			declared->found = digest_hit(declared->found, i, &lookup->hit);
 	}
@@ -284,13 +274,14 @@ static int check_clock(struct ledger *ledger, struct store_command *claim)
 		const struct declared_hit *hit = &declared->lookups[i].hit;
 		struct declared_hit trusted = {.record = hit->record};
 		int64_t trusted_ms = hit->record ? gap_trusted_ms(ledger, hit->record) : INT64_MAX;
-		int r = trusted_ms < ledger->now_ms ? judge_hit(ledger, claim, trusted_ms, &trusted)
-						    : 0;
+		int r = trusted_ms < ledger->now_ms
+				? declared_keys_read_hit(ledger, declared, trusted_ms, &trusted)
+				: 0;
 
 		if (r < 0)
 			return r;
-		if (trusted.holds_key > hit->holds_key || trusted.is_recent > hit->is_recent ||
-		    trusted.is_untold > hit->is_untold)
+		if (reservation_stops_request(trusted.reservation) &&
+		    trusted.reservation.state != hit->reservation.state)
 			return gap_refuse(ledger, claim);
 	}
 	return 0;

@@ -1,0 +1,214 @@
+/*
+ * Decides whether a stored write still reserves its business key (see store/reservation.h).
+ *
+ * While a write reserves its key, a request with that key is a retry. Afterwards it is a new write.
+ * Ending too early executes a write twice, and ending too late drops one that was wanted. No timer
+ * ends a reservation: its state is computed from the write, the request and the time.
+ *
+ * A claim starts the reservation. It lasts while the write is pending, and then for `for` after the
+ * outcome, so that a late outcome still reaches a retry. A failure ends it at once, because nothing
+ * was made. So does an operator who frees the key.
+ *
+ * Under `per: content`, two equal writes can both be wanted. Without `for`, the reservation
+ * therefore ends when a client is given the result. But a retry may be on its way by then. So the
+ * key stays reserved for a request that was received earlier, or that names the write in another
+ * way. Two requests can thus get different states at the same time.
+ *
+ * An unknown write may never get an outcome. Its user can accept the risk of a duplicate with
+ * `hold`, which ends the reservation even for the write's own retries. Under `per: content`, `for`
+ * also runs while the write is unknown.
+ *
+ * A model cannot tell that its repeated tool call would make a second write. So for a while after a
+ * result or a `hold`, such a call is refused once, as a warning. A call counts as warned only if it
+ * was received after that refusal. Otherwise one of two parallel calls would pass.
+ *
+ * The store asks first, without the request, and its result is part of what the next claim must
+ * find unchanged. The worker asks again with the request and the store's time, and passes that
+ * state to the retry table. Retention and next_action() use the deadlines.
+ */
+#include "store/reservation.h"
+
+#include "base/env.h"
+#include "store/logic/rows.h"
+#include "store/logic/rules.h"
+
+#include <sys/param.h>
+
+static constexpr int64_t RECENT_MS = INT64_C(10) * 60 * 1000;
+static constexpr int64_t HOUR_MS = INT64_C(60) * 60 * 1000;
+static constexpr int64_t FORBIDDEN_MS = HOUR_MS * 24 * 30;
+
+static int64_t end_ms(const struct reservation_write *write);
+static bool has_ended_early(const struct reservation_write *write);
+static bool is_own_retry(const struct reservation_write *write,
+			 const struct reservation_request *request);
+static bool warns_of_success(const struct reservation_write *write,
+			     const struct reservation_request *request, int64_t now_ms);
+static enum reservation_state state_after_hold(const struct reservation_write *write,
+					       const struct reservation_request *request,
+					       int64_t now_ms);
+static int64_t commit_ms(const struct store_operation *record, int64_t now_ms);
+
+struct reservation reservation_of(const struct reservation_write *write,
+				  const struct reservation_request *request, int64_t now_ms)
+{
+	const struct store_operation *record = write->record;
+	bool has_hold = write->has_hold && record->has_hold && record->state == STATE_UNKNOWN;
+	int64_t hold_end_ms = has_hold ? time_add(record->updated_ms, write->hold_ms) : INT64_MAX;
+	struct reservation it = {.end_ms = MIN(end_ms(write), hold_end_ms),
+				 .hold_end_ms = has_hold && !record->is_followed ? hold_end_ms : 0};
+
+	/* A `hold` of 0 has passed even if the clock was set back. */
+	if (has_hold && (!write->hold_ms || hold_end_ms <= now_ms))
+		it.state = state_after_hold(write, request, now_ms);
+	else if ((now_ms < it.end_ms && !has_ended_early(write)) || is_own_retry(write, request))
+		it.state = RESERVATION_ACTIVE;
+	else if (warns_of_success(write, request, now_ms))
+		it.state = RESERVATION_RECENT;
+	if (it.state == RESERVATION_UNWARNED)
+		it.commit_ms = commit_ms(record, now_ms);
+	return it;
+}
+
+/* The deadline */
+
+/* Under `per: content`, 0 without `for`. */
+static int64_t for_ms(const struct reservation_write *write)
+{
+	return write->until_ms - write->record->created_ms;
+}
+
+static int64_t content_end_ms(const struct reservation_write *write)
+{
+	const struct store_operation *record = write->record;
+	/* Its client was told to go on, so it is not expected to fetch the result. */
+	bool was_finished = (write->rule_flags & (RULE_FINISHES | RULE_STOPPED)) == RULE_FINISHES &&
+			    record->was_uncertain;
+	int64_t ms = for_ms(write);
+
+	if (record->blocks_retries || record_is_forbidden(record))
+		ms = ms ? MAX(ms, HOUR_MS) : FORBIDDEN_MS;
+	else if (record->state != STATE_COMPLETED)
+		ms = HOUR_MS;
+	else if (!(write->rule_flags & RULE_REPORTED) && !was_finished)
+		ms = MAX(ms, HOUR_MS);
+	return time_add(record->updated_ms, ms);
+}
+
+static int64_t end_ms(const struct reservation_write *write)
+{
+	const struct store_operation *record = write->record;
+	int64_t after_outcome_ms =
+		time_add(write->until_ms, MAX(record->updated_ms - record->created_ms, 0));
+
+	if (operation_is_open(record->state))
+		return record->lapse_ms ? record->lapse_ms : INT64_MAX;
+	if (write->state == WRITE_FAILED)
+		return record->updated_ms;
+	if (write->rule_flags & RULE_PER_CONTENT)
+		return content_end_ms(write);
+	/* Without a business key, a write reserves its idempotency key while it is retained. */
+	if (!write->until_ms)
+		return record->expires_ms;
+	if (write->rule_flags & RULE_DECLARED)
+		return after_outcome_ms;
+	/* Retries of a version 1 write were held past its key's end, so they get its result. */
+	return record->updated_ms < write->until_ms ? write->until_ms
+						    : MIN(record->expires_ms, after_outcome_ms);
+}
+
+/* Before the deadline */
+
+static bool has_ended_with_result(const struct reservation_write *write)
+{
+	const struct store_operation *record = write->record;
+
+	return record->is_per_content && record->is_reported && !for_ms(write) &&
+	       (write_is_done(write->state) ||
+		(write->state == WRITE_UNKNOWN && record->job.accepted_ms));
+}
+
+static bool has_ended_early(const struct reservation_write *write)
+{
+	const struct store_operation *record = write->record;
+
+	if (write->is_freed || write->state == WRITE_FAILED)
+		return true;
+	if (record->is_per_content)
+		return record->is_followed || has_ended_with_result(write);
+	/* A denial or --no-retry blocks only a version 2 business key. */
+	return !(write->rule_flags & RULE_DECLARED) &&
+	       (write->state == WRITE_DENIED || write->state == WRITE_FORBIDDEN);
+}
+
+/* After the end */
+
+bool reservation_keeps_retries(const struct reservation_write *write)
+{
+	return write->record->is_per_content && !write->is_freed && write_may_happen(write->state);
+}
+
+/* The request was received before the write was claimed. */
+static bool precedes_write(const struct reservation_write *write,
+			   const struct reservation_request *request)
+{
+	return !operation_id_equal(&request->first.write, &write->record->id);
+}
+
+static bool is_own_retry(const struct reservation_write *write,
+			 const struct reservation_request *request)
+{
+	return request && reservation_keeps_retries(write) &&
+	       (request->first.was_reserved || precedes_write(write, request) ||
+		(write->record->is_reported && request->precedes_result) || request->repeats_key ||
+		request->repeats_lost_call);
+}
+
+static bool follows_warning(const struct reservation_request *request)
+{
+	return request->first.was_repeat_refused && !request->precedes_warning;
+}
+
+static bool warns_of_success(const struct reservation_write *write,
+			     const struct reservation_request *request, int64_t now_ms)
+{
+	const struct store_operation *record = write->record;
+	int64_t done_ms = record->job.accepted_ms ? record->job.accepted_ms : record->updated_ms;
+
+	if (request && (!request->is_tool_call || follows_warning(request)))
+		return false;
+	return has_ended_with_result(write) && write_is_done(write->state) && !write->is_freed &&
+	       !record->is_followed && now_ms - done_ms < RECENT_MS;
+}
+
+static int64_t unknown_for_ms(const struct store_operation *record, int64_t now_ms)
+{
+	return MAX(now_ms - record->updated_ms, 0);
+}
+
+static enum reservation_state state_after_hold(const struct reservation_write *write,
+					       const struct reservation_request *request,
+					       int64_t now_ms)
+{
+	const struct store_operation *record = write->record;
+
+	if (record->is_followed)
+		return RESERVATION_PAST_HOLD;
+	if (request && request->is_in_call && request->awaits_probe)
+		return RESERVATION_ACTIVE;
+	if (request && !request->is_tool_call && !request->is_in_call)
+		return RESERVATION_PAST_HOLD;
+	if (request && follows_warning(request) && record->was_repeat_refused &&
+	    !precedes_write(write, request))
+		return RESERVATION_PAST_HOLD;
+	return unknown_for_ms(record, now_ms) < write->hold_ms + HOUR_MS ? RESERVATION_UNWARNED
+									 : RESERVATION_PAST_HOLD;
+}
+
+/* An API that timed out may still commit the write, for as long again as its call took. */
+static int64_t commit_ms(const struct store_operation *record, int64_t now_ms)
+{
+	if (record->reason_code == REASON_STOPPED)
+		return 0; /* it has had that time since its stop */
+	return MAX(record->updated_ms - record->sent_ms - unknown_for_ms(record, now_ms), 0);
+}

@@ -1,0 +1,81 @@
+/* Whether a stored write still reserves its business key. Pure; logic/keys/reservation.c explains.
+ */
+#ifndef STORE_RESERVATION_H
+#define STORE_RESERVATION_H
+
+#include "core/rules/declared/retry.h"
+#include "store/record.h"
+
+enum reservation_state : uint8_t {
+	RESERVATION_ENDED,
+	RESERVATION_ACTIVE,
+	RESERVATION_RECENT,    /* it ended with a success, but this tool call is refused once */
+	RESERVATION_PAST_HOLD, /* `hold` ended it, and the write is still unknown */
+	RESERVATION_UNWARNED,  /* likewise, but this tool call is refused once */
+};
+
+struct reservation {
+	enum reservation_state state;
+	int64_t end_ms;	     /* the deadline, also if it ended earlier; INT64_MAX: none yet */
+	int64_t hold_end_ms; /* the deadline that `hold` sets; or 0 */
+	int64_t commit_ms;   /* with RESERVATION_UNWARNED: how long to wait for a late commit */
+};
+
+struct reservation_write {
+	const struct store_operation *record;
+	enum write_state state;
+
+	/* These matter only once it has ended or was accepted as a job. */
+	unsigned rule_flags; /* those of its ledger_rule */
+	int64_t until_ms;    /* its creation plus its `for` */
+	bool is_freed;	     /* by an operator */
+
+	/* From the loaded file, because `hold` is not stored. */
+	bool has_hold;
+	int64_t hold_ms;
+};
+
+/* What a request's first claim found under one key. */
+struct first_lookup {
+	bool is_set;
+	struct operation_id write; /* or zero */
+	bool was_reserved, was_repeat_refused;
+};
+
+struct reservation_request {
+	struct first_lookup first;
+	bool is_tool_call;
+	bool is_in_call;	/* see record_is_in_call() */
+	bool awaits_probe;	/* with that: reconciliation may still decide the write */
+	bool repeats_key;	/* it has the write's idempotency key */
+	bool repeats_lost_call; /* see enclosing_call_repeats() */
+
+	/* It was received before this gateway wrote a response that the store had recorded. */
+	bool precedes_result, precedes_warning;
+};
+
+/* A NULL `request` stands for a new tool call whose caller has had no warning. */
+[[nodiscard]] struct reservation reservation_of(const struct reservation_write *write,
+						const struct reservation_request *request,
+						int64_t now_ms);
+
+/* Whether the write's own retries still find it after its key has ended for other requests. */
+bool reservation_keeps_retries(const struct reservation_write *write);
+
+static inline bool reservation_is_active(struct reservation it)
+{
+	return it.state == RESERVATION_ACTIVE;
+}
+
+static inline bool reservation_is_past_hold(struct reservation it)
+{
+	return it.state == RESERVATION_PAST_HOLD || it.state == RESERVATION_UNWARNED;
+}
+
+/* Whether the retry table must judge the request against this write. */
+static inline bool reservation_stops_request(struct reservation it)
+{
+	return it.state != RESERVATION_ENDED && it.state != RESERVATION_PAST_HOLD;
+}
+
+#endif
