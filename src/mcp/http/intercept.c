@@ -30,7 +30,7 @@
 	UNSUPPORTED " If this request is not MCP, declare an action for its route, with natural: " \
 		    "true."
 
-struct arrival {
+struct received_request {
 	struct worker *worker;
 	struct exchange *exchange;
 	const struct interception *run;
@@ -47,13 +47,13 @@ struct arrival {
 	struct mcp_call call; /* only to ask the session about the message */
 };
 
-static struct str header(const struct arrival *it, const char *name)
+static struct str header(const struct received_request *it, const char *name)
 {
 	return http_request_value(&it->exchange->request, str_from(name));
 }
 
 /* Another path of the same host may lead to the same tools, as the older transport's does. */
-static void find_tool_actions(struct arrival *it)
+static void find_tool_actions(struct received_request *it)
 {
 	const struct settings_upstream *upstreams = it->settings->upstreams;
 	const struct settings_upstream *own = &upstreams[it->exchange->upstream];
@@ -75,13 +75,13 @@ static void find_tool_actions(struct arrival *it)
 
 static bool tool_has_rules(void *owner, struct str tool)
 {
-	const struct arrival *it = owner;
+	const struct received_request *it = owner;
 
 	return tool.len && !settings_admits_tool(it->settings, STR(""), tool);
 }
 
 /* Under `undeclared: record`, only a body that may call a declared tool has rules to evade. */
-static void narrow_rules(struct arrival *it)
+static void narrow_rules(struct received_request *it)
 {
 	if (it->settings->undeclared == SETTINGS_UNDECLARED_RECORD && it->has_rules)
 		it->has_rules = tool_has_rules(it, header(it, "Mcp-Name")) ||
@@ -89,7 +89,7 @@ static void narrow_rules(struct arrival *it)
 }
 
 /* False: the settings leave the request to the rules for HTTP. */
-static bool read_settings(struct arrival *it, bool is_classified)
+static bool read_settings(struct received_request *it, bool is_classified)
 {
 	bool denies = it->settings->undeclared == SETTINGS_UNDECLARED_DENY;
 
@@ -104,7 +104,7 @@ static bool read_settings(struct arrival *it, bool is_classified)
 }
 
 /* An `error` is JSON-RPC's. Without one, the response is empty. */
-static void respond(struct arrival *it, int status, struct str error)
+static void respond(struct received_request *it, int status, struct str error)
 {
 	struct mcp_http *http = mcp_http_new(it->worker, it->exchange);
 
@@ -120,7 +120,7 @@ static void respond(struct arrival *it, int status, struct str error)
 		mcp_http_finish(http, status, STR(""));
 }
 
-static void refuse(struct arrival *it, int status, int code, const char *why)
+static void refuse(struct received_request *it, int status, int code, const char *why)
 {
 	const struct problem_facts problem = {.problem = status == 400 ? PROBLEM_REQUEST_MALFORMED
 								       : PROBLEM_OVERLOADED,
@@ -130,14 +130,14 @@ static void refuse(struct arrival *it, int status, int code, const char *why)
 	respond(it, status, mcp_error(&it->call.editor, code, why));
 }
 
-static struct pass_filter *watch(struct arrival *it, enum mcp_list_use list)
+static struct pass_filter *watch(struct received_request *it, enum mcp_list_use list)
 {
 	return mcp_record_response(&it->call, it->exchange, it->body.text,
 				   mcp_watch_response(&it->call, it->exchange, list));
 }
 
 /* mcp_watch_response() then takes that room. */
-static bool has_room_for_stream(const struct arrival *it)
+static bool has_room_for_stream(const struct received_request *it)
 {
 	struct fair_pool *streams = &it->call.session->hub->remote_streams;
 	struct stream_share share = {0};
@@ -150,7 +150,7 @@ static bool has_room_for_stream(const struct arrival *it)
 }
 
 /* Looking like MCP must not widen what an API key may do. */
-static void pass(struct arrival *it, bool may_list_tools)
+static void pass(struct received_request *it, bool may_list_tools)
 {
 	enum mcp_list_use list = MCP_LIST_EXTENDED;
 
@@ -167,7 +167,7 @@ static void pass(struct arrival *it, bool may_list_tools)
 			     it->is_declared_url ? ACCESS_READ : ACCESS_BY_METHOD, watch(it, list));
 }
 
-static struct mcp_session *find_session(struct arrival *it, struct str account)
+static struct mcp_session *find_session(struct received_request *it, struct str account)
 {
 	if (!it->url)
 		it->url = mcp_url_digest(it->settings, it->exchange);
@@ -178,7 +178,7 @@ static struct mcp_session *find_session(struct arrival *it, struct str account)
  * A credential for the server selects the scope and not the account, as a local server's does. So a
  * lost call is still found after a token change. False: the request has been rejected.
  */
-static bool join_session(struct arrival *it)
+static bool join_session(struct received_request *it)
 {
 	struct mcp_call *call = &it->call;
 	const struct policy policy = policy_of_exchange(it->settings, it->exchange, NULL);
@@ -213,7 +213,7 @@ static bool join_session(struct arrival *it)
 }
 
 /* False: the request has been rejected. */
-static bool add_envelope(struct arrival *it)
+static bool add_envelope(struct received_request *it)
 {
 	it->call.envelope = mcp_envelope_new(it->call.session, it->exchange);
 	if (!it->call.envelope)
@@ -231,7 +231,7 @@ static bool is_write(struct mcp_call *call)
 	       mcp_tool_is_protected(call, call->tool, mcp_catalog_flags(session, call->tool));
 }
 
-static void begin_write(struct arrival *it)
+static void begin_write(struct received_request *it)
 {
 	struct mcp_http *http = mcp_http_new(it->worker, it->exchange);
 	struct editor *editor = &it->call.editor;
@@ -253,7 +253,7 @@ static void begin_write(struct arrival *it)
 		mcp_http_fail(http, 200, error);
 }
 
-static void pass_unsupported(struct arrival *it)
+static void pass_unsupported(struct received_request *it)
 {
 	struct span_cursor item = {.rest = it->body.text};
 	struct mcp_call *call = &it->call;
@@ -280,7 +280,7 @@ static bool refers_to_call(const struct mcp_message *message)
 	return !message->method.len || span_is(message->method, "notifications/cancelled");
 }
 
-static void pass_supported(struct arrival *it)
+static void pass_supported(struct received_request *it)
 {
 	const struct mcp_message *message = &it->body.message;
 	struct mcp_call *call = &it->call;
@@ -294,7 +294,7 @@ static void pass_supported(struct arrival *it)
 }
 
 /* False: the rules cannot be applied to the message, and it has been rejected. */
-static bool check_rules(struct arrival *it, bool is_supported)
+static bool check_rules(struct received_request *it, bool is_supported)
 {
 	const struct mcp_http http = {.exchange = it->exchange};
 	struct editor *editor = &it->call.editor;
@@ -319,7 +319,7 @@ static bool check_rules(struct arrival *it, bool is_supported)
 	return false;
 }
 
-static bool route_message(struct arrival *it)
+static bool route_message(struct received_request *it)
 {
 	struct mcp_call *call = &it->call;
 	bool is_handshake = mcp_is_handshake(&it->body.message), is_supported, writes;
@@ -357,7 +357,7 @@ static bool route_message(struct arrival *it)
 }
 
 /* Every client that signs in registers anew, and the response may hold its secret. */
-static bool is_sign_in(const struct arrival *it)
+static bool is_sign_in(const struct received_request *it)
 {
 	return it->body.kind == MCP_BODY_REGISTRATION && !it->is_declared_url &&
 	       !it->call.has_header_key && !header(it, "Authorization").len &&
@@ -366,7 +366,7 @@ static bool is_sign_in(const struct arrival *it)
 }
 
 /* A body that was not recognised as MCP, on a host whose tools have rules. */
-static bool may_hide_call(struct arrival *it, struct str text)
+static bool may_hide_call(struct received_request *it, struct str text)
 {
 	struct editor *editor = &it->call.editor;
 
@@ -378,7 +378,7 @@ static bool may_hide_call(struct arrival *it, struct str text)
 }
 
 /* As much of the body as was read. Its `at` is NULL if it cannot be decoded. */
-static struct str decode_body(const struct arrival *it)
+static struct str decode_body(const struct received_request *it)
 {
 	struct str coding = header(it, "Content-Encoding"), text = it->exchange->body_text;
 	struct fingerprint_error unused;
@@ -393,7 +393,7 @@ static struct str decode_body(const struct arrival *it)
 	return text;
 }
 
-static bool route_body(struct arrival *it)
+static bool route_body(struct received_request *it)
 {
 	bool is_post = str_equal(it->exchange->request.method, STR("POST"));
 	struct str text = is_post ? decode_body(it) : STR("");
@@ -429,7 +429,7 @@ static bool route_body(struct arrival *it)
 }
 
 /* The rules for HTTP collect most other JSON bodies, and then route the request again. */
-static bool needs_body(const struct arrival *it)
+static bool needs_body(const struct received_request *it)
 {
 	struct str body;
 
@@ -446,7 +446,7 @@ static bool needs_body(const struct arrival *it)
 }
 
 /* A GET opens or resumes an event stream, and a DELETE ends a session. */
-static bool route_bodiless(struct arrival *it)
+static bool route_bodiless(struct received_request *it)
 {
 	struct str method = it->exchange->request.method;
 	bool is_delete = str_equal(method, STR("DELETE"));
@@ -467,7 +467,7 @@ static bool route_bodiless(struct arrival *it)
 	return true;
 }
 
-static bool has_foreign_session(const struct arrival *it)
+static bool has_foreign_session(const struct received_request *it)
 {
 	struct str id = header(it, MCP_HEADER_SESSION);
 
@@ -477,7 +477,7 @@ static bool has_foreign_session(const struct arrival *it)
 bool mcp_intercept(struct worker *worker, struct exchange *exchange, bool is_classified,
 		   void (*route)(struct worker *, struct exchange *))
 {
-	struct arrival it = {
+	struct received_request it = {
 		.worker = worker,
 		.exchange = exchange,
 		.run = interception_of(exchange),

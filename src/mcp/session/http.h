@@ -34,7 +34,7 @@ struct mcp_http {
 	struct mcp_charge charge; /* for what the client has yet to read */
 	size_t backlog;
 	struct loop_timer keep_alive;
-	struct loop_post arrival, gone;
+	struct loop_post received, gone;
 	atomic_bool is_gone;
 
 	/* the hub's */

@@ -261,9 +261,9 @@ void mcp_http_acknowledge(struct mcp_http *http, bool is_forwarded)
 				"The server did not accept the message.");
 }
 
-static void on_arrival(struct loop_post *post)
+static void on_received(struct loop_post *post)
 {
-	mcp_http_dispatch(list_entry(post, struct mcp_http, arrival));
+	mcp_http_dispatch(list_entry(post, struct mcp_http, received));
 }
 
 void mcp_http_hand_over(struct mcp_http *http)
@@ -271,7 +271,7 @@ void mcp_http_hand_over(struct mcp_http *http)
 	http->is_handed_over = true;
 	http->references++;
 	if (!http->exchange->adoption)
-		loop_post(hub_loop(http), &http->arrival);
+		loop_post(hub_loop(http), &http->received);
 	exchange_end_on_eof(http->exchange);
 	if (http->exchange->is_gone)
 		on_gone(http->exchange);
@@ -318,7 +318,7 @@ struct mcp_http *mcp_http_new(struct worker *worker, struct exchange *exchange)
 		.worker = worker,
 		.generation = exchange_generation(worker, exchange),
 		.references = 1,
-		.arrival.run = on_arrival,
+		.received.run = on_received,
 		.completion.run = on_completion,
 	};
 	generation_hold(http->generation);

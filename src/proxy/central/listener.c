@@ -30,9 +30,9 @@ enum {
 };
 static_assert((size_t)PROXY_HEAD_MAX <= LOOP_READ_BUFFER, "a head fits the loop's buffer");
 
-struct arrival {
+struct new_connection {
 	struct list link;
-	struct arrival_queue *queue;
+	struct connection_queue *queue;
 	struct central *central;
 	struct loop *loop;
 	int fd;
@@ -49,7 +49,7 @@ struct arrival {
 
 static void on_closed(uv_handle_t *poll)
 {
-	struct arrival *it = list_entry(poll, struct arrival, poll);
+	struct new_connection *it = list_entry(poll, struct new_connection, poll);
 
 	it->central->gate->proxy_arrivals--;
 	sodium_memzero(&it->handover, sizeof(it->handover));
@@ -57,7 +57,7 @@ static void on_closed(uv_handle_t *poll)
 }
 
 /* Returns its socket. The rest stays valid until the loop's next turn. */
-static int release(struct arrival *it)
+static int release(struct new_connection *it)
 {
 	list_remove(&it->link);
 	it->queue->count--;
@@ -68,33 +68,33 @@ static int release(struct arrival *it)
 	return it->fd;
 }
 
-static void end(struct arrival *it)
+static void end(struct new_connection *it)
 {
 	central_slot_free(it->handover.slot);
 	close(release(it));
 }
 
-static void enqueue(struct arrival *it, struct arrival_queue *queue, size_t max)
+static void enqueue(struct new_connection *it, struct connection_queue *queue, size_t max)
 {
 	if (it->queue) {
 		list_remove(&it->link);
 		it->queue->count--;
 	}
 	if (queue->count >= max)
-		end(list_entry(queue->list.next, struct arrival, link));
+		end(list_entry(queue->list.next, struct new_connection, link));
 	it->queue = queue;
 	list_append(&queue->list, &it->link);
 	queue->count++;
 }
 
-static void await(struct arrival *it, uv_poll_cb then, int64_t limit_ms)
+static void await(struct new_connection *it, uv_poll_cb then, int64_t limit_ms)
 {
 	it->deadline_ms = it->loop->now_ms + limit_ms;
 	uv_poll_start(&it->poll, UV_READABLE | UV_DISCONNECT, then);
 }
 
 /* Empty if there is nothing yet, or the connection has ended. */
-static struct str receive(struct arrival *it, size_t max, int flags)
+static struct str receive(struct new_connection *it, size_t max, int flags)
 {
 	ssize_t len = recv(it->fd, it->loop->read_buffer, max, flags);
 
@@ -106,11 +106,11 @@ static struct str receive(struct arrival *it, size_t max, int flags)
 /* Closing with unread input would reset the connection and could discard the response. */
 static void discard(uv_poll_t *poll, int status, int events)
 {
-	receive(list_entry(poll, struct arrival, poll), LOOP_READ_BUFFER, 0);
+	receive(list_entry(poll, struct new_connection, poll), LOOP_READ_BUFFER, 0);
 }
 
 /* Few clients show the body of a refused CONNECT, so the log has it too. */
-static void refuse(struct arrival *it, const struct central_refusal *refusal)
+static void refuse(struct new_connection *it, const struct central_refusal *refusal)
 {
 	const char *key_id = it->handover.agent.key_id;
 	struct log_line line;
@@ -130,7 +130,7 @@ static void refuse(struct arrival *it, const struct central_refusal *refusal)
 /* Some clients also send plain HTTP through a tunnel. */
 static void on_first_byte(uv_poll_t *poll, int status, int events)
 {
-	struct arrival *it = list_entry(poll, struct arrival, poll);
+	struct new_connection *it = list_entry(poll, struct new_connection, poll);
 	struct str first = receive(it, 1, MSG_PEEK);
 
 	if (!first.len)
@@ -140,7 +140,7 @@ static void on_first_byte(uv_poll_t *poll, int status, int events)
 }
 
 /* The limit is not divided among the workers, because one of them has all MCP connections. */
-static bool intercept(struct arrival *it, const struct proxy_request *request,
+static bool intercept(struct new_connection *it, const struct proxy_request *request,
 		      struct central_refusal *refusal)
 {
 	struct central *central = it->central;
@@ -170,7 +170,7 @@ static bool intercept(struct arrival *it, const struct proxy_request *request,
 	return true;
 }
 
-static bool dispatch(struct arrival *it, const struct proxy_request *request,
+static bool dispatch(struct new_connection *it, const struct proxy_request *request,
 		     struct central_refusal *refusal)
 {
 	struct central *central = it->central;
@@ -197,7 +197,7 @@ static void on_jwks(struct issuer_waiter *waiter)
 		list_entry(waiter, struct central_listener, jwks_waiter);
 
 	waiter->loop = NULL;
-	list_for_each_entry (struct arrival, it, &listener->strangers.list, link) {
+	list_for_each_entry (struct new_connection, it, &listener->strangers.list, link) {
 		if (it->awaits_jwks)
 			loop_timer_start(it->loop, &it->backoff, 0);
 		it->awaits_jwks = false;
@@ -205,7 +205,7 @@ static void on_jwks(struct issuer_waiter *waiter)
 }
 
 /* A JWT with an unknown signing key waits once for a refresh, as on the data listener. */
-static bool waits_for_jwks(struct arrival *it, struct str head)
+static bool waits_for_jwks(struct new_connection *it, struct str head)
 {
 	struct issuer_waiter *waiter = &it->central->listener.jwks_waiter;
 	struct gate *gate = it->central->gate;
@@ -228,7 +228,7 @@ static bool waits_for_jwks(struct arrival *it, struct str head)
 
 static void on_head(uv_poll_t *poll, int status, int events)
 {
-	struct arrival *it = list_entry(poll, struct arrival, poll);
+	struct new_connection *it = list_entry(poll, struct new_connection, poll);
 	struct str bytes = receive(it, PROXY_HEAD_MAX, MSG_PEEK);
 	struct http_refusal wrong = {400, "The request is incomplete."};
 	struct central_refusal refusal;
@@ -262,20 +262,20 @@ static void on_head(uv_poll_t *poll, int status, int events)
 
 static void look_again(struct loop_timer *timer)
 {
-	struct arrival *it = list_entry(timer, struct arrival, backoff);
+	struct new_connection *it = list_entry(timer, struct new_connection, backoff);
 
 	await(it, on_head, it->deadline_ms - it->loop->now_ms);
 }
 
 static void begin(struct central *central, int fd, const struct sockaddr *peer)
 {
-	struct arrival *it = malloc(sizeof(*it));
+	struct new_connection *it = malloc(sizeof(*it));
 
 	if (it)
-		*it = (struct arrival){.central = central,
-				       .loop = &central->gate->control.loop,
-				       .fd = fd,
-				       .greeting_check = -1};
+		*it = (struct new_connection){.central = central,
+					      .loop = &central->gate->control.loop,
+					      .fd = fd,
+					      .greeting_check = -1};
 	if (!it || uv_poll_init(&it->loop->uv, &it->poll, fd) != 0) {
 		free(it);
 		close(fd);
@@ -292,7 +292,7 @@ static void begin(struct central *central, int fd, const struct sockaddr *peer)
 static int displace_stranger(struct central_listener *listener, int fd)
 {
 	if (listener->strangers.count)
-		end(list_entry(listener->strangers.list.next, struct arrival, link));
+		end(list_entry(listener->strangers.list.next, struct new_connection, link));
 	return files_admit_moved(fd);
 }
 
@@ -359,7 +359,7 @@ const char *central_listener_open(struct central_listener *listener, struct str 
 }
 
 /* True: the client waits for its server to speak first, and has been refused. */
-static bool refuse_other_protocol(struct arrival *it, int64_t now_ms)
+static bool refuse_other_protocol(struct new_connection *it, int64_t now_ms)
 {
 	struct central_tunnels *tunnels = &it->central->tunnels;
 	const struct host *host = &it->handover.destination.host;
@@ -377,11 +377,11 @@ void central_listener_sweep(struct central_listener *listener, int64_t now_ms)
 
 	if (listener->fd >= 0 && !uv_is_active((uv_handle_t *)&listener->poll))
 		uv_poll_start(&listener->poll, UV_READABLE, on_connection);
-	list_for_each_entry (struct arrival, it, &listener->strangers.list, link) {
+	list_for_each_entry (struct new_connection, it, &listener->strangers.list, link) {
 		if (now_ms >= it->deadline_ms)
 			end(it);
 	}
-	list_for_each_entry (struct arrival, it, &listener->admitted.list, link) {
+	list_for_each_entry (struct new_connection, it, &listener->admitted.list, link) {
 		if (now_ms >= it->deadline_ms ||
 		    !central_slot_is_valid(it->handover.slot, gate, wall_ms) ||
 		    refuse_other_protocol(it, now_ms))
@@ -398,9 +398,9 @@ static void stop_accepting(struct central_listener *listener)
 	listener->fd = -1;
 }
 
-static void limit_deadlines(struct arrival_queue *queue)
+static void limit_deadlines(struct connection_queue *queue)
 {
-	list_for_each_entry (struct arrival, it, &queue->list, link)
+	list_for_each_entry (struct new_connection, it, &queue->list, link)
 		it->deadline_ms = MIN(it->deadline_ms, it->loop->now_ms + DRAIN_FIRST_REQUEST_MS);
 }
 

@@ -5,7 +5,7 @@
 #include "gate/caller/issuer.h"
 
 /* Oldest first. When it is full, the oldest gives way, so silent clients lock nobody out. */
-struct arrival_queue {
+struct connection_queue {
 	struct list list;
 	size_t count;
 };
@@ -14,9 +14,9 @@ struct central_listener {
 	int fd;		   /* -1: closed */
 	bool is_inherited; /* its socket stays open during a restart */
 	uv_poll_t poll;
-	struct arrival_queue strangers;	  /* without a valid key, so far or for good */
-	struct arrival_queue admitted;	  /* after CONNECT, until their first byte */
-	struct issuer_waiter jwks_waiter; /* for all strangers; its loop is NULL unless it waits */
+	struct connection_queue strangers; /* without a valid key, so far or for good */
+	struct connection_queue admitted;  /* after CONNECT, until their first byte */
+	struct issuer_waiter jwks_waiter;  /* for all strangers; its loop is NULL unless it waits */
 };
 
 /* It must be part of a `struct central`. Returns NULL, or why it failed. Close it either way. */

@@ -52,7 +52,7 @@ static const struct row {
 
 	/* After `hold` it is free too, but a tool call is first told that its write is unknown. */
 	{BUSINESS,    W(UNKNOWN),   SAME_CALLER,       IF_MAY_COMMIT,   RETRY_AWAIT_COMMIT},
-	{BUSINESS,    W(UNKNOWN),   SAME_CALLER,       IF_UNTOLD,       RETRY_POSSIBLE_REPEAT},
+	{BUSINESS,    W(UNKNOWN),   SAME_CALLER,       IF_UNWARNED,       RETRY_POSSIBLE_REPEAT},
 
 	/* An idempotency key stays with its first request, except in these cases. */
 	{IDEMPOTENCY, W(UNSENT),    R(OTHER_CALLER),   0,               RETRY_SEND},

@@ -56,7 +56,7 @@ enum retry_condition : unsigned {
 
 	/* The write's `hold` has passed, but the request is a tool call that arrived before its
 	 * caller got outcome-unknown or possible-repeat. The tool's own error says neither. */
-	IF_UNTOLD = 1 << 13,
+	IF_UNWARNED = 1 << 13,
 	/* Only with that: the write has been unknown for less time than its call took. An API that
 	 * timed out may still commit it, so the request waits, within mcp.wait. */
 	IF_MAY_COMMIT = 1 << 14,

@@ -32,9 +32,9 @@ struct declared_write {
 
 	/* ../retry/business_key.c */
 	struct store_declared claim;
-	struct str credentials;	    /* for the next claim */
-	bool has_renewed;	    /* a stored request has been offered them */
-	struct operation_id untold; /* the write that its wait under IF_UNTOLD was set for */
+	struct str credentials;		 /* for the next claim */
+	bool has_renewed;		 /* a stored request has been offered them */
+	struct operation_id warning_for; /* the write that set its wait under IF_UNWARNED */
 
 	/* ../retry/slots.c */
 	unsigned slot_count; /* that its claim looks at; 0: its key has only one */

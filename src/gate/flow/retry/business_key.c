@@ -80,14 +80,14 @@ static unsigned reservation_conditions(struct request *request, const struct dec
 
 	if (hit->reservation.state != RESERVATION_UNWARNED)
 		return hit->reservation.state == RESERVATION_RECENT ? IF_RECENT : 0u;
-	if (!operation_id_equal(&request->declared->untold, &hit->record->id)) {
+	if (!operation_id_equal(&request->declared->warning_for, &hit->record->id)) {
 		waited_ms = (env_monotonic_us(request->loop->env) - request->input.began_us) / 1000;
-		request->declared->untold = hit->record->id;
+		request->declared->warning_for = hit->record->id;
 		request->wait_until_ms =
 			request->loop->now_ms +
 			MIN(hit->reservation.commit_ms, request->input.wait_ms - waited_ms);
 	}
-	return IF_UNTOLD | (step_wait_is_wished(request) ? IF_MAY_COMMIT : 0u);
+	return IF_UNWARNED | (step_wait_is_wished(request) ? IF_MAY_COMMIT : 0u);
 }
 
 static void describe_match(struct request *request, struct retry *retry)
