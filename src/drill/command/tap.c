@@ -209,7 +209,7 @@ static void before_step(struct gate_tap *hooks, struct request *request)
 		watch(tap, &result->id, NULL);
 	else if (result->has_operation && is_own && request->step != STEP_FINISH)
 		watch(tap, &result->id, &request->policy);
-	if (request->step == STEP_SETTLE && request->declared)
+	if (request->step == STEP_SETTLE && request_has_business_key(request))
 		note_own_write(tap->trace, request);
 	if (result->outcome == OUTCOME_AWAITING_APPROVAL && request->step != STEP_FINISH)
 		note_withheld(tap->trace, request, PROBLEM_APPROVAL_PENDING);

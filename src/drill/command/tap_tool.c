@@ -33,7 +33,7 @@ static void respond(struct mcp_rpc *rpc, struct str text)
 /* Only its retry shows that a client has timed out without cancelling. */
 static bool is_retried(const struct mcp_call *call)
 {
-	if (!call->request || !call->request->declared)
+	if (!call->request || !request_has_business_key(call->request))
 		return false;
 	list_for_each_entry (const struct mcp_call, other, &call->session->hub->writes,
 			     write_link) {

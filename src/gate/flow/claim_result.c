@@ -73,7 +73,7 @@ static enum step uncertain(struct request *request)
 static enum step claimed(struct request *request)
 {
 	request_take_operation(request);
-	if (request->declared)
+	if (request_has_business_key(request))
 		request->token = request->command.operation.token;
 	request->attempt_number = request->command.attempt_number;
 	request->did_pick_up = request->command.claim.did_pick_up;

@@ -184,6 +184,11 @@ static inline bool request_owns_write(const struct request *request)
 	return request->role != AS_OBSERVER;
 }
 
+static inline bool request_has_business_key(const struct request *request)
+{
+	return request->declared != NULL;
+}
+
 static inline bool request_has_reconciled(const struct request *request)
 {
 	return request->reconciliation == RECONCILE_ASKED ||

@@ -24,7 +24,7 @@ bool request_has_left(const struct request *request)
 /* A stored write with such a key is still replayed and continued. */
 static bool has_key_conflict(const struct request *request)
 {
-	return request->declared && request->declared->conflict &&
+	return request_has_business_key(request) && request->declared->conflict &&
 	       request->declared->claim.step == DECLARED_SEND;
 }
 
@@ -33,7 +33,7 @@ static struct hold_refusal check_holds(struct request *request)
 	const struct request_input *input = &request->input;
 	const struct held_request held = {
 		&request->policy,
-		request->declared ? request->declared->claim.token : request->token,
+		request_has_business_key(request) ? request->declared->claim.token : request->token,
 		{.method = input->method,
 		 .path = input->parts.path,
 		 .query = input->parts.query,

@@ -28,7 +28,7 @@ static bool is_temporary(const struct request *request)
 		return true;
 	case PROBLEM_OPERATION_RUNNING:
 	case PROBLEM_OUTCOME_UNKNOWN: /* that write may yet fail, or differ from this one */
-		return request->declared && request->role != AS_SUBMITTER;
+		return request_has_business_key(request) && request->role != AS_SUBMITTER;
 	case PROBLEM_UNDECLARED:
 	case PROBLEM_COMMAND_INVALID: /* the configuration that is being rolled out may accept it */
 		return peers_status(request->worker->gate).is_outdated;

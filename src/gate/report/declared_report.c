@@ -47,7 +47,7 @@ void declared_report(const struct request *request, const struct report_place *p
 	later_writes_withdraw(report, &subject);
 	open_write_report(request, place, report);
 	report_after_unknown(request, item, report);
-	if (request->declared && action->unique.is_per_content)
+	if (request_has_business_key(request) && action->unique.is_per_content)
 		report_after_success(request, item, report, sent);
 	if (note) {
 		snprintf(item.problem, sizeof(item.problem), "%s",
@@ -58,7 +58,7 @@ void declared_report(const struct request *request, const struct report_place *p
 		report_rejection(request, place, report);
 	} else if (result->is_replay && request->role != AS_SENDER &&
 		   !request->left_while_waiting &&
-		   !(request->declared && result->state == STATE_FAILED)) {
+		   !(request_has_business_key(request) && result->state == STATE_FAILED)) {
 		report_replay(request, item, report);
 	}
 }
@@ -186,7 +186,7 @@ static void report_key(const struct request *request, const struct report_item *
 
 	snprintf(item.place.host, sizeof(item.place.host), "%.*s",
 		 STR_ARG(str_cut(action->name, NAMES_MAX)));
-	if (request->declared)
+	if (request_has_business_key(request))
 		report_set_note(&item,
 				summary_key_line(action, request->reading->path,
 						 request->declared->key.parts, request->mem));
@@ -299,8 +299,9 @@ static const char *way_out(const struct request *request)
 		return way_out_of_caller(request);
 	case PROBLEM_APPROVAL_DENIED:
 	case PROBLEM_WRITE_BLOCKED:
-		return request->declared ? "An operator can allow it with op repeat --free-key"
-					 : NULL;
+		return request_has_business_key(request)
+			       ? "An operator can allow it with op repeat --free-key"
+			       : NULL;
 	case PROBLEM_OPERATION_RUNNING:
 	case PROBLEM_OPERATION_QUEUED:
 		return "The write had not finished";

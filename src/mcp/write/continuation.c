@@ -161,7 +161,8 @@ static void send_answer(struct mcp_call *write, struct mcp_call *call)
 	line = span_put(editor, line, SPAN_PATH("params", "arguments"),
 			SPAN_AT(write->outgoing, "params", "arguments"));
 	call->has_continued = true;
-	if (call->request->declared) /* a failure is its result, and no reason to send it again */
+	/* With a business key, a failure is its result, and no reason to send it again. */
+	if (request_has_business_key(call->request))
 		call->request->role = AS_SUBMITTER;
 	if (!editor->has_failed)
 		mcp_transport_send(write, call, line);
@@ -169,8 +170,9 @@ static void send_answer(struct mcp_call *write, struct mcp_call *call)
 
 static bool has_same_arguments(const struct request *retry, const struct request *write)
 {
-	return retry->declared ? !retry->decided.differing.len
-			       : hash_equal(&retry->fingerprint, &write->fingerprint);
+	return request_has_business_key(retry)
+		       ? !retry->decided.differing.len
+		       : hash_equal(&retry->fingerprint, &write->fingerprint);
 }
 
 void mcp_continuation_meet(struct mcp_call *call)

@@ -26,7 +26,8 @@ static bool send_result(struct mcp_call *call)
 	if (result.outcome == OUTCOME_RUNNING)
 		mcp_continuation_meet(call);
 	if (call->has_continued && call->response.len &&
-	    (result.is_replay || (call->request->declared && result.outcome == OUTCOME_CREATED))) {
+	    (result.is_replay ||
+	     (request_has_business_key(call->request) && result.outcome == OUTCOME_CREATED))) {
 		result.outcome = OUTCOME_CREATED;
 		result.problem.problem = PROBLEM_NONE;
 		result.body = call->response;
@@ -102,7 +103,7 @@ static void answer(struct request *request)
 	struct mcp_call *call = request->owner;
 
 	/* Only its scope tells who used an idempotency key under version 1. */
-	if (!request->declared &&
+	if (!request_has_business_key(request) &&
 	    !(header_digests_flags(request->command.operation.header_digests) & HEADERS_SECTIONS))
 		hide_foreign_result(call);
 	/* The server's HTTP error, such as a 429, is outdated once the write has left its queue. */

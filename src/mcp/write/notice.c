@@ -36,7 +36,8 @@ struct str mcp_notice_mark_replay(struct mcp_call *call, struct str result, stru
 	if (request->decided.verdict != RETRY_REPLAY || request->result.state == STATE_FAILED)
 		return result;
 	if (mcp_notice_is_for_model(call) &&
-	    (discarded.len || (request->declared && request->policy.action->unique.is_per_content)))
+	    (discarded.len ||
+	     (request_has_business_key(request) && request->policy.action->unique.is_per_content)))
 		return tell_model(call, result, stored);
 	if (!discarded.len)
 		return result;

@@ -110,7 +110,7 @@ static bool has_client(const struct request *request)
 
 void delivery_add_to_settlement(struct request *request)
 {
-	if (!request->declared || !request->declared->claim.is_per_content ||
+	if (!request_has_business_key(request) || !request->declared->claim.is_per_content ||
 	    (request->event != EVENT_SUCCEEDED && request->event != EVENT_ACCEPTED) ||
 	    !has_client(request) || enclosing_call_defers(request))
 		return;

@@ -343,8 +343,9 @@ int earlier_add_to_claim(struct request *request)
 		return 0;
 	if (former_account_of(request).len) {
 		request->command.caller.legacy_account = former_account_of(request);
-		check->has_origin = str_equal(request->account, STR(ACCOUNT_LOCAL)) &&
-				    (!request->declared || request->declared->claim.token.len);
+		check->has_origin =
+			str_equal(request->account, STR(ACCOUNT_LOCAL)) &&
+			(!request_has_business_key(request) || request->declared->claim.token.len);
 		if (check->has_origin && version_1_origin(request, &check->origin) != 0)
 			return FAIL_MEMORY;
 	}
@@ -361,7 +362,7 @@ int earlier_add_to_claim(struct request *request)
 
 static enum step claim_again(struct request *request, int r)
 {
-	if (!request->declared)
+	if (!request_has_business_key(request))
 		request->input.caller.credential_lines = request->command.caller.credentials;
 	return r == 0 ? STEP_CLAIM : request_problem(request, PROBLEM_OVERLOADED, MEMORY_EXHAUSTED);
 }
@@ -378,8 +379,9 @@ static enum step learn_newer(struct request *request)
 
 		r = key_definition_read(check->newer[i], request->mem, &newer);
 		if (r == 0)
-			r = request->declared ? look_under(request, request->declared, &newer)
-					      : applies(request, &newer, &unused);
+			r = request_has_business_key(request)
+				    ? look_under(request, request->declared, &newer)
+				    : applies(request, &newer, &unused);
 	}
 	request->known_revision = check->newest;
 	if (r <= 0)
@@ -445,7 +447,8 @@ static bool adopt_digests(struct request *request, const struct store_operation 
 bool earlier_handle_result(struct request *request, enum step *out_step)
 {
 	const struct store_command *command = &request->command;
-	bool is_keyed_retry = command->result == STORE_EXISTS && !request->declared &&
+	bool is_keyed_retry = command->result == STORE_EXISTS &&
+			      !request_has_business_key(request) &&
 			      !policy_is_inbox(&request->policy);
 
 	if (command->result == STORE_OUTDATED) {

@@ -118,7 +118,8 @@ static void explain_dispatch(struct request *request)
 	int status = request->command.operation.answer.status;
 
 	if (status >= 500 && status <= 599 && !request->input.is_tool_call &&
-	    (request_owns_write(request) || (!request->declared && request->input.is_transparent)))
+	    (request_owns_write(request) ||
+	     (!request_has_business_key(request) && request->input.is_transparent)))
 		problem->status = status;
 	problem->lead = lead_of_difference(request);
 	if (!problem->lead)

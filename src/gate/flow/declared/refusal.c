@@ -155,7 +155,7 @@ static void advise_caller(const struct request *request, const struct sender_com
 	else
 		buf_printf(out,
 			   "Only that caller's retry gets the result. If these are two writes, %s.",
-			   !request->declared ? "use a new key"
+			   !request_has_business_key(request) ? "use a new key"
 			   : request->policy.action->unique.is_per_content
 				   ? "give each caller its own account or task"
 				   : separations[sender->relation]);
@@ -181,7 +181,8 @@ enum step declared_refuse_caller(struct request *request, const struct sender_co
 		request->decided.changed.len && sender->credential.kind == HEADER_COOKIE;
 	buf_init(&detail, DETAIL_MAX);
 	buf_printf(&detail, "This request was not sent, because its %s key was used %s",
-		   request->declared ? "business" : "idempotency", causes[sender->relation]);
+		   request_has_business_key(request) ? "business" : "idempotency",
+		   causes[sender->relation]);
 	if (request->decided.changed.len)
 		buf_printf(&detail, ": %.*s changed", STR_ARG(request->decided.changed));
 	buf_printf(&detail, ".");
@@ -322,7 +323,7 @@ struct str declared_capped_key(const struct request *request)
 	enum problem problem = request->result.problem.problem;
 
 	if ((problem != PROBLEM_CAP_EXCEEDED && problem != PROBLEM_CAP_AMOUNT) ||
-	    !request->declared)
+	    !request_has_business_key(request))
 		return STR("");
 	return summary_key_line(request->policy.action, request->reading->path,
 				request->declared->key.parts, request->mem);

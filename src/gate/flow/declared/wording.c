@@ -78,7 +78,8 @@ static const char *forbid_repeat(const struct request *request, const char *fact
 {
 	const char *change = "or change its idempotency key";
 
-	if (request->declared && !rule_is_by_idempotency_key(&request->policy.action->unique))
+	if (request_has_business_key(request) &&
+	    !rule_is_by_idempotency_key(&request->policy.action->unique))
 		change = request->policy.action->unique.count ? "or change its ID"
 							      : "even in other words";
 	return arena_printf(request->mem, "%s%s%.*s%s. Do not send it again, %s.", fact,
@@ -141,7 +142,7 @@ static int64_t hold_end_ms(const struct request *request)
 		write.has_hold = true;
 		write.updated_ms = env_wall_ms(request->loop->env);
 	}
-	return request->declared && !request->must_settle
+	return request_has_business_key(request) && !request->must_settle
 		       ? next_hold_end_ms(&request->policy, &write)
 		       : 0;
 }
@@ -157,7 +158,7 @@ bool wording_has_hold(const struct request *request)
  */
 static int64_t lapse_ms(const struct request *request)
 {
-	if (!request->declared || !request->policy.action->unique.is_per_content ||
+	if (!request_has_business_key(request) || !request->policy.action->unique.is_per_content ||
 	    request->declared->claim.token.len || request->rules.has_lock)
 		return 0;
 	if (request->role == AS_SENDER && request->rules.unique_ms)
@@ -266,7 +267,7 @@ static const char *lead_of_unknown(const struct request *request,
 		return lead_of_hold(request, problem,
 				    arena_printf(request->mem, IN_SECONDS, problem->after_s).at);
 	return arena_printf(request->mem, "%s%s. %s%s", unknown_opening(request, problem),
-			    request->declared ? "" : key, next ? next : "",
+			    request_has_business_key(request) ? "" : key, next ? next : "",
 			    who_sends(request, problem))
 		.at;
 }
@@ -326,7 +327,7 @@ struct str wording_fetch_time(const struct request *request)
 	const struct action *action = request->policy.action;
 	struct buf out;
 
-	if (!request->declared || !action->unique.is_per_content)
+	if (!request_has_business_key(request) || !action->unique.is_per_content)
 		return STR("");
 	if (action->unique.for_ms <= HOUR_MS)
 		return STR("an hour");
@@ -364,8 +365,9 @@ static const char *lead_of(const struct request *request, const struct request_r
 	case PROBLEM_OPERATION_FAILED:
 		return lead_by_state(request, STATE_FAILED);
 	case PROBLEM_OPERATION_CANCELLED:
-		return request->declared ? CANCELLED
-					 : CANCELLED " That needs a new idempotency key.";
+		if (request_has_business_key(request))
+			return CANCELLED;
+		return CANCELLED " That needs a new idempotency key.";
 	case PROBLEM_APPROVAL_PENDING:
 		return lead_of_approval(request);
 	case PROBLEM_OPERATION_RUNNING:
@@ -445,9 +447,9 @@ static void add_remedy(const struct request *request, struct request_result *res
 	struct str advice = advise_on_error(request, problem->problem);
 	char id[OPERATION_ID_TEXT + 1];
 
-	if (!remedy[0] ||
-	    (problem->problem == PROBLEM_RESPONSE_NOT_RETAINED && !request->declared &&
-	     request->command.operation.decider != DECIDER_OPERATOR))
+	if (!remedy[0] || (problem->problem == PROBLEM_RESPONSE_NOT_RETAINED &&
+			   !request_has_business_key(request) &&
+			   request->command.operation.decider != DECIDER_OPERATOR))
 		return;
 	if (!cause.len && problem->problem == PROBLEM_RESPONSE_NOT_RETAINED)
 		cause = STR("Its response is not stored");

@@ -53,7 +53,8 @@ static enum step await_recovery(struct request *request, enum problem problem)
 
 enum step retry_recover(struct request *request)
 {
-	enum problem problem = !request->declared && request->input.is_transparent &&
+	enum problem problem = !request_has_business_key(request) &&
+					       request->input.is_transparent &&
 					       client_key_was_passed_on(request)
 				       ? PROBLEM_OUTCOME_UNKNOWN_NOW
 				       : PROBLEM_OUTCOME_UNKNOWN;

@@ -19,7 +19,8 @@ static enum step next_step(struct request *request, const struct retry *retry);
 
 enum step retry_step(struct request *request)
 {
-	bool is_business = request->declared && request->command.result == STORE_EXISTS;
+	bool is_business =
+		request_has_business_key(request) && request->command.result == STORE_EXISTS;
 	struct retry retry = {0};
 	enum step step;
 

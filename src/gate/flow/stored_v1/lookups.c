@@ -505,7 +505,8 @@ static enum sender_relation relate_plain(const struct request *request,
 /* As in named_keys.c: the tenant's digest also includes ignored headers. */
 static bool key_covers_tenant(const struct request *request, const struct store_operation *write)
 {
-	for (size_t i = 0; request->declared && i < request->declared->claim.count; i++) {
+	for (size_t i = 0; request_has_business_key(request) && i < request->declared->claim.count;
+	     i++) {
 		const struct declared_lookup *each = &request->declared->claim.lookups[i];
 
 		if (each->kind == LOOKUP_NAMED_KEY && !each->is_guard && each->hit.record &&
@@ -518,7 +519,7 @@ static bool key_covers_tenant(const struct request *request, const struct store_
 /* Release 0.1.0 stored several callers under one account. Only its own retry gets such a write. */
 static bool is_legacy_retry(struct request *request, const struct store_operation *write)
 {
-	return request->declared && !write->header_digests.len &&
+	return request_has_business_key(request) && !write->header_digests.len &&
 	       str_equal(write->account, STR(ACCOUNT_ANONYMOUS)) &&
 	       str_equal(write->account, request->input.caller.evidence.legacy_account) &&
 	       str_equal(write->token, request->declared->claim.token) &&
