@@ -177,6 +177,11 @@ static void answer_lost(struct api_call *call, const struct decision *decision)
 		snprintf(detail, sizeof(detail),
 			 "The upstream has accepted it as a job. Check that job, and then use op "
 			 "resolve without an epoch.");
+	else if (decision->kind <= DECISION_RESOLVE && operation->state == STATE_RUNNING &&
+		 !operation->job.accepted_ms)
+		snprintf(detail, sizeof(detail),
+			 "The operation is running. Without a response, it becomes unknown at the "
+			 "upstream's `timeout`. Use op resolve then.");
 	else
 		snprintf(detail, sizeof(detail), "The operation is %s; %s.",
 			 operation_state_name(operation->state), kinds[decision->kind].text);
