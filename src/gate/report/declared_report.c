@@ -277,6 +277,14 @@ static const char *way_out_of_caller(const struct request *request)
 	return differs_in(request, decided->changed, advice);
 }
 
+const char *declared_retry_advice(const struct request *request)
+{
+	return !request_has_business_key(request) && request->input.token.len &&
+			       policy_has_downstream_key(&request->policy)
+		       ? "To recover it, retry with the same idempotency key"
+		       : RETRY_ADVICE;
+}
+
 /* NULL unless an earlier or pending write is why the request has no result. */
 static const char *way_out(const struct request *request)
 {
@@ -311,7 +319,7 @@ static const char *way_out(const struct request *request)
 		if (wording_has_hold(request))
 			return "A retry after unique.hold is sent, and may make a second write";
 		return request->recovers_itself
-			       ? RETRY_ADVICE
+			       ? declared_retry_advice(request)
 			       : "Check the upstream, and record the outcome with op resolve";
 	case PROBLEM_RESPONSE_NOT_RETAINED:
 		if (record_is_erased(&request->command.operation))

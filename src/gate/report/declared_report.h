@@ -19,6 +19,9 @@
 
 struct undeclared_writes;
 
+/* RETRY_ADVICE, unless only the client's idempotency key leads a retry to the write. */
+const char *declared_retry_advice(const struct request *request);
+
 /* Once the request has its result, on the report's worker. `sent` is that of the report's run. */
 void declared_report(const struct request *request, const struct report_place *place,
 		     struct run_report *report, struct undeclared_writes *sent);

@@ -189,7 +189,7 @@ static void report_outcome(struct request *request)
 		const struct store_answer error = wording_last_response(request);
 
 		if (request->recovers_itself)
-			report_set_note(&own->item, STR(RETRY_ADVICE));
+			report_set_note(&own->item, str_from(declared_retry_advice(request)));
 		else
 			declared_note_error(&own->item,
 					    declared_error_advice(&error, false, request->mem));
