@@ -103,8 +103,9 @@ upstreams:
     # health: /health
     # Timeout for one upstream request, from connecting to the last byte of the response, or
     # for each gap in a streamed response. A write that times out after being sent has an
-    # unknown outcome. Unless it is set, a write with a downstream_key gets 30s, and one
-    # with finish at most half of what finish leaves after probe.settle. Range: 10ms to 1h.
+    # unknown outcome. Unless it is set, a write with a downstream_key is resent after 30s,
+    # for up to 10m while its client waits, and one with finish gets at most half of what
+    # finish leaves after probe.settle. Range: 10ms to 1h.
     # timeout: 10m
     # Timeout for connecting, including DNS and the TLS handshake. The default is capped at
     # timeout. Range: 10ms to 5m.

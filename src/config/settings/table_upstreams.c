@@ -73,8 +73,8 @@ const struct setting setting_upstream_rows[] = {
 	 .help = "Timeout for one upstream request, from connecting to the last byte of the "
 		 "response, or for each gap in a streamed response. A write that times out after "
 		 "being sent has an unknown outcome. Unless it is set, a write with a "
-		 "downstream_key gets 30s, and one with finish at most half of what finish leaves "
-		 "after probe.settle."},
+		 "downstream_key is resent after 30s, for up to 10m while its client waits, and "
+		 "one with finish gets at most half of what finish leaves after probe.settle."},
 	{.name = UPSTREAM_PREFIX "connect_timeout",
 	 .kind = KIND_DURATION,
 	 .at = IN_UPSTREAM(connect_timeout_ms),

@@ -413,7 +413,12 @@ static bool post_wish(struct gate *gate, const struct wish *wish)
 
 bool background_find_out(struct gate *gate, const struct operation_id *id)
 {
-	return post_wish(gate, &(struct wish){.id = *id});
+	return post_wish(gate, &(struct wish){.id = *id, .kind = WISH_RETRY});
+}
+
+bool background_resend_slow(struct gate *gate, const struct operation_id *id)
+{
+	return post_wish(gate, &(struct wish){.id = *id, .kind = WISH_SLOW});
 }
 
 bool background_probe(struct gate *gate, const struct operation_id *id)

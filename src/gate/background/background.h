@@ -38,6 +38,9 @@ void background_wake(struct gate *gate);
  */
 bool background_find_out(struct gate *gate, const struct operation_id *id);
 
+/* The same for a sender that outwaits the short default timeout. A resend gets a longer one. */
+bool background_resend_slow(struct gate *gate, const struct operation_id *id);
+
 /* The same with one probe, after which nothing is resent. */
 bool background_probe(struct gate *gate, const struct operation_id *id);
 

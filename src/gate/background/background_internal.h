@@ -92,8 +92,8 @@ struct notifier {
 struct wish {
 	struct list link;
 	struct operation_id id;
-	enum wish_kind { WISH_RETRY, WISH_PROBE, WISH_DUE } kind; /* the most demanding first */
-	uint64_t account;					  /* while it waits in a lane */
+	enum wish_kind { WISH_SLOW, WISH_RETRY, WISH_PROBE, WISH_DUE } kind; /* strongest first */
+	uint64_t account; /* while it waits in a lane */
 };
 
 struct background {

@@ -100,8 +100,10 @@ static bool enter_lane(struct trial *trial)
 	if (trial->lane)
 		return true;
 	if (lane->trying >= lane_asks_max(lane) && !trial->resolution) {
+		enum wish_kind kind = trial->is_slow ? WISH_SLOW : WISH_RETRY;
+
 		wish_wait_in(lane, &trial->found.operation,
-			     (struct wish){.kind = trial->only_probes ? WISH_PROBE : WISH_RETRY});
+			     (struct wish){.kind = trial->only_probes ? WISH_PROBE : kind});
 		release(trial);
 		reconciler_take_wishes(background);
 		return false;
@@ -216,6 +218,19 @@ static bool yield_while_dormant(struct trial *trial)
 	return true;
 }
 
+/* An upstream may start over for each send, so a resend gets twice the time spent so far. */
+static void extend_timeout(struct trial *trial)
+{
+	struct policy *policy = &trial->policy;
+	int64_t age_ms = background_wall_ms(trial->background) - trial->found.operation.sent_ms;
+	int64_t limit_ms =
+		MIN(policy_upstream(policy)->timeout_ms, policy->downstream_key.for_ms / 2);
+
+	if (!policy_has_timeout(policy))
+		policy->timeout_ms =
+			MAX(policy_timeout_ms(policy), MIN(2 * age_ms, limit_ms - age_ms));
+}
+
 static void begin(struct trial *trial)
 {
 	const struct store_operation *operation = &trial->found.operation;
@@ -245,6 +260,8 @@ static void begin(struct trial *trial)
 	trial->policy = policy_of(settings, action);
 	policy_use_upstream(&trial->policy, (size_t)(upstream - settings->upstreams));
 	trial->policy.account = operation->account;
+	if (trial->is_slow)
+		extend_timeout(trial);
 	if (!operation->job.accepted_ms && yield_while_dormant(trial))
 		return;
 	if (!operation->job.accepted_ms && !trial->why &&

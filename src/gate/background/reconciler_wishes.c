@@ -39,6 +39,7 @@ static bool try_it(struct background *background, struct lane *lane, const struc
 	trial->id = *id;
 	trial->is_wished = wish && wish->kind != WISH_DUE;
 	trial->only_probes = wish && wish->kind == WISH_PROBE;
+	trial->is_slow = wish && wish->kind == WISH_SLOW;
 	trial->lane = lane;
 	if (lane)
 		lane->trying++;

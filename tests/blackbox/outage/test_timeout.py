@@ -2,6 +2,7 @@
 import contextlib
 import json
 import time
+import uuid
 from collections.abc import Callable, Iterator
 from typing import Any
 
@@ -9,7 +10,8 @@ import pytest
 
 from harness.client import Connection
 from harness.clock import Clock
-from harness.upstream import Hold, answer, hang, held
+from harness.gate import command
+from harness.upstream import Hold, answer, behaviour, hang, held
 from harness.waiting import eventually
 
 from .test_pause import BY_INVOICE, Shop
@@ -67,12 +69,12 @@ def shop(start_gate: Any, clock: Clock) -> Iterator[SlowShop]:
 @pytest.mark.every_case
 @pytest.mark.parametrize('rules, upstream, seconds', [
     ({}, {}, 600),
-    (KEY, {}, 30),
+    (KEY, {'timeout': '30s'}, 30),
     (KEY, {'timeout': '5m'}, 300),
     ({'probe': PROBE, 'finish': '10m'}, {}, 240),
     ({'probe': PROBE, 'finish': '1h'}, {}, 600),
     ({'probe': PROBE, 'finish': '10m', 'timeout': '5m'}, {}, 300),
-], ids=['plain', 'key', 'key and setting', 'finish', 'long finish', 'finish and setting'])
+], ids=['plain', 'key and short setting', 'key and setting', 'finish', 'long finish', 'finish and setting'])
 def test_timeout_of_a_write(shop: SlowShop, rules: dict[str, Any], upstream: dict[str, Any], seconds: int) -> None:
     """Its 504 names the setting."""
     shop.api.always('/pay', hang())
@@ -138,7 +140,86 @@ def test_slow_api_with_a_downstream_key_is_not_paused(shop: SlowShop) -> None:
     shop.wait(26)
     shop.api.wait_seen('/')
     shop.wait(8)
-    assert [each.read_response().outcome for each in writes] == ['unknown'] * 4 and not shop.metric('pauses_total')
+    eventually(lambda: shop.metric('unknown_total') >= 4)
+    assert not any(each.has_bytes_within(0.05) for each in writes) and not shop.metric('pauses_total')
+
+
+def begin_keyed(shop: SlowShop, kind: str = 'action') -> Connection:
+    """Returns after the first send has reached the default timeout."""
+    actions = {'action': KEY, 'by': {**KEY, **BY_INVOICE}, 'probe': {**KEY, **BY_INVOICE, 'probe': PROBE}}
+    if kind == 'undeclared':
+        shop.start({'downstream_key': 'Idempotency-Key'}, actions={}, undeclared='keyed')
+    else:
+        shop.start(actions={'pay': {'route': 'POST /pay', **actions[kind]}})
+    write = shop.stack.enter_context(Connection(shop.gate.port))
+    write.send_request('POST', '/pay', {'Counterfoil-Key': shop.key, 'Authorization': 'Bearer live',
+                                        'Content-Type': 'application/json', 'Idempotency-Key': str(uuid.uuid4())},
+                       b'{"invoice": 1}')
+    shop.api.wait_seen('/pay')
+    shop.wait(31)
+    return write
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('kind', ['action', 'by', 'probe', 'undeclared'])
+def test_first_client_gets_the_result_of_a_resend(shop: SlowShop, kind: str) -> None:
+    """The API answers 409 while it works on the first request."""
+    busy = answer(409, works=False)
+    shop.api.plan('/pay', hang(), busy, busy, answer(201, body=b'paid', works=False))
+    write = begin_keyed(shop, kind)
+    shop.wait_until(lambda: write.has_bytes_within(0.05), 40)
+    response = write.read_response()
+    assert (response.status, response.outcome, response.body) == (201, 'created', b'paid'), response
+    sends = shop.api.seen('/pay')
+    assert (len(sends), len({each.get('Idempotency-Key') for each in sends}), shop.api.effects('/pay')) == (4, 1, 1)
+
+
+def test_resend_outlasts_an_api_that_starts_over(shop: SlowShop) -> None:
+    hold = Hold()
+    shop.api.plan('/pay', behaviour(hang(), works=False), held(hold, answer(201)))
+    write = begin_keyed(shop)
+    hold.wait_entered()
+    shop.wait(45)
+    hold.release()
+    assert (write.read_response().status, len(shop.api.seen('/pay')), shop.api.effects('/pay')) == (201, 2, 1)
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('status, seconds', [(409, 600), (422, 0)])
+def test_first_client_gets_504_when_no_resend_decides(shop: SlowShop, status: int, seconds: int) -> None:
+    shop.api.plan('/pay', hang())
+    shop.api.always('/pay', answer(status, works=False))
+    write = begin_keyed(shop)
+    shop.api.wait_seen('/pay', 2)
+    if seconds:
+        shop.clock.advance(seconds - 80)
+        assert not write.has_bytes_within(0.5)
+        shop.clock.advance(55)
+    response = write.read_response()
+    assert (response.status, response.outcome, shop.api.effects('/pay')) == (504, 'unknown', 1), response
+    assert '`timeout`' in response.body.decode()
+
+
+def test_resends_end_when_the_first_client_leaves(shop: SlowShop) -> None:
+    shop.api.plan('/pay', hang())
+    shop.api.always('/pay', answer(409, works=False))
+    write = begin_keyed(shop)
+    shop.api.wait_seen('/pay', 2)
+    write.close()
+    shop.wait(5)
+    sent = len(shop.api.seen('/pay'))
+    shop.wait(60)
+    assert len(shop.api.seen('/pay')) == sent
+
+
+def test_refusal_to_resolve_a_write_in_flight_names_the_timeout(shop: SlowShop) -> None:
+    shop.api.always('/pay', hang())
+    shop.open({})
+    shop.begin_all(1)
+    [write] = shop.gate.operator('/api/operations').json()['operations']
+    for verb in (['resolve', '--did-not'], ['cancel']):
+        ran = command('op', *verb, write['id'], '--why', 'stuck', '--data', shop.gate.data)
+        assert ran.returncode == 1 and '`timeout`' in ran.stderr and 'resolve' in ran.stderr, ran
 
 
 def test_hang_pauses_and_a_late_response_still_counts(shop: SlowShop) -> None:
