@@ -70,6 +70,7 @@ END
 echo
 echo "Without the gateway:"
 pay
+export HOME="$directory" # where a run records that its file was named
 set -- "$program" run --config "$directory/counterfoil.yaml" --data "$directory/data" --
 "$@" true 2>/dev/null || true # creates the store, which the next run would announce
 echo
