@@ -251,10 +251,10 @@ def test_probe_by_any_part(write, upstream, action, options):
     assert write.count == 1
 
 
-@pytest.mark.every_case
-@pytest.mark.parametrize('options', [{'json': {'invoice': ['A', 'B']}}, {'query': '?invoice=B'}])
-def test_no_search_for_several_values(write, upstream, options):
+def test_no_search_for_several_values(write, upstream):
     # The upstream knows no such text, so its empty result would allow a second write.
+    options = {'json': {'invoice': ['A', 'B']}}
     write.find()
     write.plan('probed', drop()).send(**options)
     assert (write.send(**options).status, write.count, upstream.seen(write.search)) == (503, 1, [])
+    assert (write.send(json={'invoice': 'A'}, query='?invoice=B').status, write.count) == (400, 1)

@@ -82,7 +82,8 @@ def test_retry_that_leaves_during_its_probe_is_not_resent(start: Start, upstream
     upstream.always(f'/found/{shop.number}', held(hold := Hold(), answer(404, works=False)))
     with begin(shop, token):
         hold.wait_entered()
-    shop.show(first)  # the gateway has seen the close by now
+    for _ in range(12):  # until every worker has had a turn, and so has seen the close
+        shop.gate.get('/.counterfoil/help')
     hold.release()
     shop.gate.wait_gauge('waiters', 0)
     assert (shop.show(first)['state'], shop.statuses) == ('unknown', [LOST])

@@ -84,7 +84,8 @@ def test_each_case_has_its_own_task(user):
     ran = user.drill('no-fault restart', '--task', 'billing', script=script)
     assert ran.results == ['once', 'once'] and user.api.counts() == [2] * 4
     assert len(set(re.findall(r'billing-drill-\w+', (user.home / 'listed').read_text()))) == 4
-    assert not (user.home / 'mine').exists() and not (user.home / '.local').exists()
+    assert not (user.home / 'mine').exists()
+    assert [each.name for each in (user.home / '.local/state/counterfoil').iterdir()] == ['trusted']
 
 
 def test_host_beyond_loopback_needs_consent(user):

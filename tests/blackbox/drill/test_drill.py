@@ -290,7 +290,7 @@ def test_a_wrong_scenario_says_everything(sandbox, tmp_path):
 
 
 @pytest.mark.parametrize('words, told', [
-    ([], 'needs SCENARIO'), (['absent.yaml'], 'absent.yaml'),
+    ([], 'drill SCENARIO'), (['absent.yaml'], 'absent.yaml'),
     (['x.yaml', '--case', 'replays'], 'did you mean "replay"?'),
     (['x.yaml', '--skip', 'nonsense'], 'counterfoil drill cases'),
     (['x.yaml', '--report', 'pdf'], 'unknown report format "pdf"'), (['x.yaml', '--target'], 'needs a value'),

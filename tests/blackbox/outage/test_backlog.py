@@ -4,6 +4,7 @@ import os
 import pathlib
 import pty
 import re
+import shlex
 import subprocess
 import termios
 
@@ -104,6 +105,10 @@ def test_probe_after_the_run_and_its_gateway_ended(start):
     job.operate('stop')
     job.bank.found.update(PAID=[payment('PAID')], UNPAID=[])
     declare(job, probe=PROBE)
+    refused = resolve(job, '--probe', '--all')  # the edited file has not been named
+    assert refused.returncode == 2
+    assert job.entrance.shell.run(*shlex.split(refused.stderr.rpartition(': counterfoil ')[2])).returncode == 0
+    job.operate('stop')
     ran = resolve(job, '--probe', '--all')
     assert ran.returncode == 0, ran.stdout
     assert_jobs_finish(job)
