@@ -1,8 +1,9 @@
 """Runs one test with both kinds of key. See "Both kinds of key" in tests/README.md.
 
 The test gives settings without `version`, and names each write with a `token`. `Gate` completes the settings with
-`upgraded`. With `Version.BY_BUSINESS_KEY`, it sends the token as a business key, and retries change or omit the idempotency key.
-A write without a token is named by its body. Actions under `x-version-2-actions` are added to the others.
+`upgraded`. With `Version.BY_BUSINESS_KEY`, it sends the token as a business key, and retries change or omit the
+idempotency key. A write without a token is named by its body.
+Actions under `x-version-2-actions` are added to the others.
 """
 import collections
 import enum
