@@ -48,6 +48,7 @@ const struct setting setting_mcp_rows[] = {
 	 .help = "Like probe.with, for the lookup."},
 
 	{.name = "mcp.wait",
+	 .is_harmless = true,
 	 .kind = KIND_DURATION,
 	 .at = IN(mcp.wait_ms),
 	 .default_value = "45s",
@@ -61,6 +62,7 @@ const struct setting setting_mcp_rows[] = {
 	 .range = "100ms to 24h",
 	 .help = "How long a wrapped server may take for a write before its outcome is unknown."},
 	{.name = "mcp.idle",
+	 .is_harmless = true,
 	 .kind = KIND_DURATION,
 	 .at = IN(mcp.idle_ms),
 	 .default_value = "60s",
