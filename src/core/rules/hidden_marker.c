@@ -83,7 +83,7 @@ void hidden_markers_add(struct hidden_markers *markers, const struct rule_marker
 	const struct json_member *label = label_of(rule->add);
 	struct hidden_marker form = {.kind = HIDDEN_FIELD,
 				     .name = inquiry_last_step(rule->at),
-				     .format = rule->format,
+				     .format = (enum marker_format)rule->format,
 				     .length = rule->length};
 
 	if (!rule->at.len || !rule->hides)
@@ -194,7 +194,7 @@ bool hidden_source_equals(struct str source, struct str text)
 	return skip(&source, text, false) && !source.len;
 }
 
-static bool is_in_value(int format, size_t index, uint32_t c)
+static bool is_in_value(enum marker_format format, size_t index, uint32_t c)
 {
 	if (format == MARKER_BASE32)
 		return (c >= 'a' && c <= 'z') || (c >= '2' && c <= '7');
