@@ -46,6 +46,7 @@ static void check_per_content(struct reading *reading, struct action_draft *draf
 		{"lookup", "it would find an equal write that was also wanted",
 		 "remove one of them"},
 	};
+	struct rule_unique *unique = &draft->action.unique;
 
 	for (size_t i = 0; i < sizeof(excluded) / sizeof(excluded[0]); i++) {
 		if (draft_gives(draft, excluded[i].name))
@@ -59,7 +60,10 @@ static void check_per_content(struct reading *reading, struct action_draft *draf
 			   "scope: global cannot be combined with per: content, because two "
 			   "accounts can both want an equal write");
 	if (!draft_gives(draft, "unique.for"))
-		draft->action.unique.for_ms = 0;
+		unique->for_ms = 0;
+	unique->confirms_calls = unique->confirms || !draft_gives(draft, "unique.confirm");
+	if (draft_gives(draft, "tool"))
+		unique->confirms = unique->confirms_calls;
 }
 
 /* By now the action has its profile's settings and its upstream's downstream_key. */
@@ -71,8 +75,10 @@ static void check_hold(struct reading *reading, struct action_draft *draft)
 		bool is_given;
 		const char *name, *why, *fix;
 	} excluded[] = {
-		{draft_gives(draft, "probe"), "probe", "a probe finds out whether to send a retry",
-		 "remove hold, or turn the probe off with probe: null if a profile supplies it"},
+		{draft_gives(draft, "probe") && !action->unique.confirms, "probe",
+		 "a probe finds out whether to send a retry",
+		 "remove hold, add confirm: true if a model reads the errors, or turn a profile's "
+		 "probe off with probe: null"},
 		{draft_gives(draft, "lock"), "lock", "an unknown write keeps its lock"},
 		{draft_gives(draft, "budget"), "budget", "an unknown write keeps its budget"},
 		{draft_gives(draft, "job"), "job", "an accepted job may still be running"},
@@ -121,6 +127,10 @@ int check_key(struct reading *reading, struct action_draft *draft)
 	unique->is_per_task = draft_gives(draft, "unique.per") && !unique->is_per_content;
 	if (unique->is_per_content)
 		check_per_content(reading, draft);
+	else if (draft_gives(draft, "unique.confirm") && !draft_is_refused(draft, "unique.per"))
+		report_add(reading->report, draft_place(draft, "unique.confirm"), "remove it",
+			   "unique.confirm requires per: content, because an ID or a task already "
+			   "tells a retry from a new write");
 	if (draft_gives(draft, "unique.hold") && !draft_is_refused(draft, "unique.per"))
 		check_hold(reading, draft);
 	if (!draft_gives(draft, "unique.scope"))

@@ -457,6 +457,7 @@ static const struct example_line more_lines[] = {
 	{2, "unique:", NULL},
 	{3, "per: content", NULL},
 	{3, "hold: 0s", ACTION_PREFIX "unique.hold"},
+	{3, "confirm: true", ACTION_PREFIX "unique.confirm"},
 	{1, "drafts.create:", NULL},
 	{2, "tool: mail/create_draft", NULL},
 	{2, "unique: {by: [ref]}", NULL},

@@ -66,7 +66,16 @@ const struct setting setting_matching_rows[] = {
 	 .help = "With per: content, how long a write with an unknown outcome holds its retries. "
 		 "A later retry is sent, and can make the write twice. Without this setting, "
 		 "retries are held for unique.for, or else until the write is resolved. It cannot "
-		 "be combined with probe, lock, budget, job, the outbox or downstream_key."},
+		 "be combined with lock, budget, job, the outbox or downstream_key, nor with probe "
+		 "unless unique.confirm is true."},
+	{.name = ACTION_PREFIX "unique.confirm",
+	 .is_harmless = true,
+	 .kind = KIND_BOOL,
+	 .at = IN_ACTION(action.unique.confirms),
+	 .example = "true",
+	 .help = "With per: content, says that a model reads the errors. A request that may repeat "
+		 "a write is then refused once with `possible-repeat`, which shows that write. "
+		 "Defaults to true for a tool call, and false for an HTTP request."},
 	{.name = ACTION_PREFIX "unique.without",
 	 .kind = KIND_PARTS,
 	 .at = IN_ACTION(rules.unique_without),

@@ -64,6 +64,8 @@ struct rule_unique {
 	uint64_t without;    /* bit N: the route's parameter N is no part of the key */
 	bool has_hold;	     /* only with is_per_content */
 	int64_t hold_ms;     /* with that: how long an unknown write holds its retries */
+	bool confirms;	     /* only with is_per_content: a model reads its refusals */
+	bool confirms_calls; /* likewise, where a route is called as one of the gateway's tools */
 };
 
 /* Can two wanted writes have equal fields, so that a record's fields identify neither? */

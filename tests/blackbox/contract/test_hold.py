@@ -57,7 +57,7 @@ def test_hold_excludes_other_settings(tmp_path: Path, error: str, settings: dict
 @pytest.mark.every_case
 @pytest.mark.parametrize('settings', [
     {}, {'unique': {'per': 'content', 'for': '1m', 'hold': '1m'}}, {'unique': {'per': 'content', 'hold': '90d'}},
-    {'approval': {'when': 'always'}},
+    {'approval': {'when': 'always'}}, {'unique': {**NO_HOLD, 'confirm': True}, 'probe': SEARCH},
     {'server': {'profile': 'github'}, 'name': 'comments.create', 'probe': None, 'marker': None}])
 def test_hold_loads(tmp_path: Path, settings: dict[str, Any]) -> None:
     status, output = check(tmp_path, **settings)

@@ -67,6 +67,14 @@ struct declared_match {
 /* Field names may be data, so they are stored encrypted. */
 #define FIELD_DIGESTS_PLACE ((struct vault_place){"fields", 0, STR("")})
 
+/* Does `unique.confirm` apply, so that a model reads the request's refusals? */
+static inline bool request_confirms(const struct request *request)
+{
+	return request_has_business_key(request) &&
+	       (request->input.is_tool_call ? request->policy.action->unique.confirms_calls
+					    : request->policy.action->unique.confirms);
+}
+
 /* After the body was parsed. Sets request->declared, and returns STEP_CLAIM or STEP_ANSWER. */
 [[nodiscard]] enum step declared_read(struct request *request);
 
