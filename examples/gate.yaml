@@ -1230,8 +1230,13 @@ mcp:
       # With per: content, how long a write with an unknown outcome holds its retries. A
       # later retry is sent, and can make the write twice. Without this setting, retries are
       # held for unique.for, or else until the write is resolved. It cannot be combined with
-      # probe, lock, budget, job, the outbox or downstream_key. Range: 0s to 365d.
+      # lock, budget, job, the outbox or downstream_key, nor with probe unless
+      # unique.confirm is true. Range: 0s to 365d.
       # hold: 0s
+      # With per: content, says that a model reads the errors. A request that may repeat a
+      # write is then refused once with `possible-repeat`, which shows that write. Defaults
+      # to true for a tool call, and false for an HTTP request.
+      # confirm: true
   # drafts.create:
     # tool: mail/create_draft
     # unique: {by: [ref]}
