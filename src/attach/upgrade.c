@@ -64,6 +64,11 @@ static bool is_older(const struct attach_reply *gateway, const struct attach_hel
 		       : strverscmp(gateway->version, hello->version) < 0;
 }
 
+static bool can_retire(const struct attach_reply *gateway)
+{
+	return gateway->protocol >= ATTACH_RETIRE_PROTOCOL;
+}
+
 static bool may_replace(const struct upgrade *upgrade)
 {
 	return upgrade->attach->may_start && upgrade->turn >= 0 && !upgrade->has_retired &&
@@ -96,17 +101,18 @@ static void refuse(const struct upgrade *upgrade, const struct attach_reply *gat
 {
 	struct attach_client *attach = upgrade->attach;
 
-	if (attach_is_background(upgrade->directory))
-		attach_reply_set(
-			&attach->reply, ATTACH_MISCONFIGURED,
-			"a gateway of the older release %s is in use; end its runs and MCP "
-			"servers, then run `counterfoil stop --data %s`",
-			gateway->version, SHELL_WORD(attach->data));
-	else
+	if (!attach_is_background(upgrade->directory))
 		attach_reply_set(&attach->reply, ATTACH_MISCONFIGURED,
 				 "counterfoil serve in %s is of the older release %s; restart it "
 				 "with this one",
 				 attach->data, gateway->version);
+	else
+		attach_reply_set(&attach->reply, ATTACH_MISCONFIGURED,
+				 "a gateway of the older release %s is running; end its runs and "
+				 "MCP servers, then run `%s%s%s`",
+				 gateway->version,
+				 can_retire(gateway) ? "counterfoil stop --data " : "kill $(cat ",
+				 SHELL_WORD(attach->data), can_retire(gateway) ? "" : "/lock)");
 }
 
 /* With the turn, no other command replaces the gateway between these steps. */
@@ -114,7 +120,8 @@ static bool attach_to_older(struct upgrade *upgrade, const struct attach_reply *
 {
 	struct attach_client *attach = upgrade->attach;
 
-	if (makes_way(upgrade, attach->hello.purpose == ATTACH_PING ? SETTLE_MS : REFUSE_MS))
+	if (can_retire(gateway) &&
+	    makes_way(upgrade, attach->hello.purpose == ATTACH_PING ? SETTLE_MS : REFUSE_MS))
 		return false;
 	if (attach->hello.purpose == ATTACH_PING) {
 		/* An operator's command goes on to the admin API, which every release has. */
@@ -155,5 +162,5 @@ bool upgrade_ask_to_stop(struct upgrade *upgrade, struct attach_reply *out)
 {
 	if (upgrade->has_retired || !ask(upgrade, ATTACH_RETIRE, out) || out->status == ATTACH_OK)
 		return true;
-	return out->protocol >= ATTACH_RETIRE_PROTOCOL && attach_is_background(upgrade->directory);
+	return can_retire(out) && attach_is_background(upgrade->directory);
 }

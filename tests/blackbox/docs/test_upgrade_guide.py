@@ -83,7 +83,7 @@ def test_the_commands_print_what_is_shown(guide, sandbox, project):
     assert follow(guide, 'From version 1', project) == 1
     shell(in_terminal('counterfoil mcp install --yes --config tools.yaml'), project)
     first = pay('counterfoil.yaml', 'INV-1', project)
-    assert follow(guide, 'Steps', project) == 2
+    assert follow(guide, 'Steps', project) == 3
     assert (pay('counterfoil.yaml', 'INV-1', project), sandbox.kinds()['payments']) == (first, 1)
 
 
@@ -98,12 +98,16 @@ def test_the_steps_keep_the_writes_of_0_10_0(guide, sandbox, project, release_0_
     first = [pay('counterfoil.yaml', 'INV-1', project),
              shell(f'counterfoil run {options} -- sh pay.sh INV-2 4900', project)]
     shell('counterfoil mcp install --yes --config tools.yaml', project)
-    link_program(project, BINARY)
+    steps = section(guide, 'Steps')
     if version == 1:
-        follow(guide.replace('--config counterfoil.yaml', '--data counterfoil-data'), 'Steps', project)
+        steps = steps.replace('--config counterfoil.yaml', '--data counterfoil-data')
+    before, after = steps.split('[Install the new program]')
+    assert walk(before, in_terminal, project) == 1
+    shell('counterfoil stop', project)  # the gateway of the command without a file
+    link_program(project, BINARY)
+    assert walk(after, in_terminal, project) == 2
+    if version == 1:
         convert(guide, project, release_0_11_0, BINARY)
-    else:
-        follow(guide, 'Steps', project)
     assert [pay('counterfoil.yaml', 'INV-1', project), pay('agent.yaml', 'INV-2', project)] == first
     assert sandbox.kinds()['payments'] == 2
 
@@ -122,6 +126,7 @@ def test_accepting_a_file_and_ending_a_hold(guide, sandbox, project, release_0_1
     shell(f"counterfoil run {options} -- curl -sS {url}/v1/tickets --json '{ticket}'", project)
     shell(f"curl -sS -X PUT {url}/faults --json '{{\"fault\": \"reset\"}}'")
     lost = OPERATION.search(shell(f'counterfoil run {options} -- sh pay.sh INV-1 4900', project))[0]
+    shell('counterfoil stop', project)
     link_program(project, BINARY)
     retry = 'counterfoil run --config agent.yaml -- sh pay.sh INV-1 4900 2>&1'
 

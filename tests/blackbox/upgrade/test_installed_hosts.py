@@ -162,9 +162,9 @@ def test_entries_replay_after_the_upgrade(developer: Developer, release_0_10_0: 
     installed, first = developer.entries(), developer.calls()
     assert developer.effects() == {3}
 
+    developer.counterfoil('stop', '--config', 'counterfoil.yaml')
     developer.install(BINARY)
     developer.counterfoil('mcp', 'install', '--yes', '--config', 'counterfoil.yaml')
-    developer.counterfoil('stop', '--config', 'counterfoil.yaml')  # its approval requests keep it busy
     for name, entry in developer.entries().items():
         if name in SERVERS:
             at = entry['args'].index('--host-file')
@@ -198,6 +198,7 @@ def test_init_keeps_the_writes_and_approvals_of_an_entry_without_a_file(develope
         first = client.call('typed', id=7)
     entries.write_text(installed)
 
+    developer.counterfoil('stop')
     developer.install(BINARY)
     developer.counterfoil('mcp', 'init', '--yes', '--protect', 'claude/typed by id', '.mcp.json')
     developer.counterfoil('mcp', 'install', '--yes', '--config', 'counterfoil.yaml', '.mcp.json')

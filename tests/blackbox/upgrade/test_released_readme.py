@@ -136,6 +136,8 @@ def test_a_readers_file_and_payments_outlive_the_upgrade(release_0_10_0, readme,
     first = pay('INV-7').strip()
     assert 'INV-7' in first and sandbox.kinds()['payments'] == 3
 
+    if gateway == 'local':
+        shell(f'counterfoil stop --config {file}', project)
     install(BINARY, project)
     second = pay('INV-7 INV-8').strip()
     assert second.startswith(first) and sandbox.kinds()['payments'] == 4
@@ -151,10 +153,12 @@ def test_the_starter_makes_one_ticket(readme, sandbox, project, is_upgraded, req
     readme = readme.replace('serve --config', f'serve --upstream {sandbox.url} --config')
     if is_upgraded:
         install(request.getfixturevalue('release_0_10_0'), project)
+        shell('counterfoil config example --version 2 --starter > gate.yaml', project)
+        readme = re.sub(r'counterfoil config example .*\n', '', readme)
         with deployed(readme, project, heading, listen):
             follow(readme, heading, project)
         install(BINARY, project)
-        readme = re.sub(r'counterfoil config example .*\n', '', readme).replace('Outcome: created', 'Outcome: replayed')
+        readme = readme.replace('Outcome: created', 'Outcome: replayed')
     with deployed(readme, project, heading, listen):
         follow(readme, heading, project)
     assert sandbox.kinds()['tickets'] == 1

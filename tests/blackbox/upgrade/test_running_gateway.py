@@ -1,6 +1,7 @@
 """A new program beside the running gateway of an older one."""
 import json
 import os
+import re
 import shutil
 import subprocess
 
@@ -180,6 +181,19 @@ def test_busy_gateway_of_0_11_0_is_named_and_stop_ends_it(shell, file, connect, 
     assert shell.ask('op', 'show', id)['state'] == 'awaiting_approval' and shell.gateway_pid() == pid
     assert shell.run('stop', '--data', shell.data).returncode == 0
     assert operation(connect().call('merge', NO_WAIT, n=1))['id'] == id and runs(BINARY, shell)
+
+
+@pytest.mark.long  # it builds the release
+def test_the_advised_command_ends_a_gateway_of_0_10_0(shell, api, file, release_0_10_0):
+    shell.binary = release_0_10_0
+    old = shell.open(*file)
+    first = old.curl(*KEYED, api.url + '/x')
+    old.end()
+    shell.binary = BINARY
+    ran = shell.under(file, ('true',))
+    assert ran.returncode == 2 and 'older release 0.10.0' in ran.stderr
+    subprocess.run(re.search('`(.*)`', ran.stderr)[1], shell=True, check=True)
+    assert shell.open(*file).curl(*KEYED, api.url + '/x') == first and api.effects('/x') == 1
 
 
 @pytest.mark.long  # it builds the release
