@@ -48,13 +48,14 @@ const char *serve_store_choose(const char *listen)
 	return is_chosen ? path : NULL;
 }
 
-void serve_store_record_start(const char *data)
+void serve_store_record_start(const struct settings_override *overrides)
 {
 	char link[PATH_SIZE], here[PATH_MAX];
 
-	snprintf(link, sizeof(link), "%s" STARTED_IN, data);
-	if (!strstr(data, SERVE_STORE_PREFIX) || !realpath(".", here))
+	if (!overrides->is_data_implied || !overrides->data || local_named_directory() ||
+	    !realpath(".", here))
 		return;
+	snprintf(link, sizeof(link), "%s" STARTED_IN, overrides->data);
 	unlink(link);
 	if (symlink(here, link) != 0)
 		command_message("cannot create %s, so operator commands need --data", link);

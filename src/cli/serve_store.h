@@ -3,6 +3,7 @@
 #define CLI_SERVE_STORE_H
 
 #include "cli/local_gateway.h"
+#include "config/settings.h"
 
 /* Below the home directory, before the address. */
 #define SERVE_STORE_PREFIX LOCAL_PROJECTS "serve-"
@@ -13,8 +14,8 @@
  */
 const char *serve_store_choose(const char *listen);
 
-/* Records that the gateway on `data` was started in the working directory, if it is one of them. */
-void serve_store_record_start(const char *data);
+/* Records the working directory in the store, if serve_store_choose() chose that. */
+void serve_store_record_start(const struct settings_override *overrides);
 
 /*
  * Of those that were last started in the working directory, or of all: the only one that runs, or

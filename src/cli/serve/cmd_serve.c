@@ -128,7 +128,7 @@ static int serve(struct gate *gate, struct admin *admin, struct central *proxy, 
 	if (gate->overrides.is_background) {
 		dup2(STDERR_FILENO, STDOUT_FILENO); /* signals readiness */
 	} else {
-		serve_store_record_start(gate_settings(gate)->data.at);
+		serve_store_record_start(&gate->overrides);
 		announce(gate, admin, proxy);
 		if (!gate->config_file)
 			log_built_in(gate);

@@ -74,13 +74,14 @@ int upstream_change_check(struct gate *gate, char *why, size_t why_size)
 	has_changed = !str_starts_with(buf_str(&stored), str_of(value, DIGEST_DIGITS));
 	if (r == 0 && has_changed && stored.len && gate->overrides.is_data_implied)
 		r = find_live_write(gate);
+	if (r == 0 && has_changed)
+		r = documents_write(gate, DOCUMENT, str_from(value));
 	if (r < 0)
-		snprintf(why, why_size, "cannot read the store: %s", fail_text(r));
+		snprintf(why, why_size, "not started: cannot store the upstream's URL: %s",
+			 fail_text(r));
 	else if (r > 0)
 		r = refuse(settings->data.at, str_from_index(buf_str(&stored), DIGEST_DIGITS),
 			   value, why, why_size);
-	else if (has_changed)
-		documents_write(gate, DOCUMENT, str_from(value));
 	buf_fini(&stored);
 	return r;
 }

@@ -19,7 +19,7 @@ int documents_read(struct gate *gate, const char *name, struct buf *out)
 	return kept.result;
 }
 
-void documents_write(struct gate *gate, const char *name, struct str value)
+int documents_write(struct gate *gate, const char *name, struct str value)
 {
 	struct arena mem;
 	struct store_command keep = {
@@ -31,4 +31,5 @@ void documents_write(struct gate *gate, const char *name, struct str value)
 	arena_init(&mem, DOCUMENTS_MEMORY);
 	gate_ask_now(gate->store, &keep);
 	arena_fini(&mem);
+	return keep.result;
 }

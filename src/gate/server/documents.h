@@ -7,7 +7,8 @@
 /* Appends its value, if it exists. 0, or a failure. */
 [[nodiscard]] int documents_read(struct gate *gate, const char *name, struct buf *out);
 
-/* A failure stops no gateway: such a store takes no operation, and the next load tries again. */
-void documents_write(struct gate *gate, const char *name, struct str value);
+/* 0, or a failure. A load may ignore it: that store takes no write, and the next load tries again.
+ */
+int documents_write(struct gate *gate, const char *name, struct str value);
 
 #endif

@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
+from harness.fault import FOREVER, Machine, needs_machine
 from harness.gate import Gate, command
 from harness.ports import reserve
 from harness.postgres import ON_POSTGRES
@@ -103,6 +104,26 @@ def test_another_url_is_accepted_without_live_writes(serve: Serve, live: Upstrea
     assert pay_and_stop(serve(**clock.env), path) == 'created'
     clock.advance(25 * 3600)
     assert serve(api=live, **clock.env).post(path, 'valve-7').outcome == 'created' and live.effects(path) == 1
+
+
+@needs_machine
+def test_no_start_leaves_the_url_unstored(serve: Serve, live: Upstream, tmp_path: pathlib.Path, path: str) -> None:
+    """The disk fails later in each start with a new URL. The first gateway that serves has stored that URL."""
+    env = {'COUNTERFOIL_DATA': str(tmp_path / 'data')}
+    machine = Machine(tmp_path, tmp_path / 'data')
+    serve(api=live, **env).stop()
+    refusals = ''
+    for nth in range(1, 100):
+        machine.arm('error', nth, FOREVER)
+        try:
+            gate = serve(**env, **machine.env)
+            break
+        except AssertionError as refusal:
+            refusals += str(refusal)
+    machine.disarm()
+    assert "cannot store the upstream's URL" in refusals and pay_and_stop(gate, path) == 'created'
+    with pytest.raises(AssertionError, match='live writes'):
+        serve(api=live, **env)
 
 
 def test_commands_find_the_only_gateway_from_anywhere(serve: Serve, tmp_path: pathlib.Path, path: str) -> None:
