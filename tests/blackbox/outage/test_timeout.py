@@ -11,6 +11,7 @@ import pytest
 from harness.client import Connection
 from harness.clock import Clock
 from harness.gate import command
+from harness.postgres import ON_POSTGRES
 from harness.upstream import Hold, answer, behaviour, hang, held
 from harness.waiting import eventually
 
@@ -174,6 +175,7 @@ def test_first_client_gets_the_result_of_a_resend(shop: SlowShop, kind: str) -> 
     assert (len(sends), len({each.get('Idempotency-Key') for each in sends}), shop.api.effects('/pay')) == (4, 1, 1)
 
 
+@pytest.mark.skipif(ON_POSTGRES, reason="stored times follow the database's clock")
 def test_resend_outlasts_an_api_that_starts_over(shop: SlowShop) -> None:
     hold = Hold()
     shop.api.plan('/pay', behaviour(hang(), works=False), held(hold, answer(201)))
