@@ -7,5 +7,6 @@ sources += files(
   'read.c',
   'read_string.c',
   'scan.c',
+  'span.c',
   'utf8.c',
   'write.c')

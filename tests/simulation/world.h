@@ -8,7 +8,7 @@
 
 #include "script.h"
 
-#include "mcp/protocol/span.h"
+#include "json/span.h"
 
 #define UPSTREAM_HOST "upstream.invalid"
 #define SECOND_HOST   "second.invalid"

@@ -5,7 +5,7 @@
 #include "cli/mcp/host_entries.h"
 #include "cli/mcp_init/reach.h"
 #include "config/profiles.h"
-#include "mcp/protocol/span.h"
+#include "json/span.h"
 
 struct found_tool {
 	struct str name, definition;

@@ -7,7 +7,7 @@
 #include "drill/command/tap.h"
 
 #include "gate/upstream/marking.h"
-#include "mcp/protocol/span.h"
+#include "json/span.h"
 
 static struct marker_result insert(struct traced_request *request, struct str pointer,
 				   const struct marker_request *sent, struct arena *mem);

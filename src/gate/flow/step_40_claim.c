@@ -264,6 +264,16 @@ static bool searches_by_digest(const struct request *request)
 		template_has(action->lookup.get, token) || template_has(action->job.get, token));
 }
 
+/* For an action that declares nothing to show. A restarted model recognises its write by this. */
+static struct str value_summary(struct request *request)
+{
+	if (!request->input.summary.len && request_confirms(request) &&
+	    request->policy.settings->preview.requests && !request->policy.action->field_count)
+		request->input.summary =
+			summary_of_payload(&request->declared->payload, request->mem);
+	return request->input.summary;
+}
+
 enum step step_claim_start(struct request *request)
 {
 	const struct settings *settings = request->generation->settings;
@@ -310,7 +320,7 @@ enum step step_claim_start(struct request *request)
 	    (request->face->before_claim && request->face->before_claim(request) != 0))
 		return request_problem(request, PROBLEM_OVERLOADED, NULL);
 	if (!request->command.operation.summary.len)
-		request->command.operation.summary = request->input.summary;
+		request->command.operation.summary = value_summary(request);
 	if (request->role != AS_SUBMITTER) /* its write was accepted, so it cannot be refused now */
 		memory_set_mode(request->mem, MEMORY_REPLAY);
 	return request_ask(request);

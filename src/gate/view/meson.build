@@ -8,4 +8,5 @@ sources += files(
   'pending_json.c',
   'reference_warning.c',
   'repeats_json.c',
-  'summary.c')
+  'summary.c',
+  'value_summary.c')

@@ -4,6 +4,7 @@
 #define GATE_SUMMARY_H
 
 #include "core/command/action.h"
+#include "core/payload.h"
 
 enum { SUMMARY_FIELDS_MAX = 8, SUMMARY_VALUE_MAX = 80, SUMMARY_KEY_PART_MAX = 512 };
 
@@ -17,6 +18,10 @@ enum { SUMMARY_FIELDS_MAX = 8, SUMMARY_VALUE_MAX = 80, SUMMARY_KEY_PART_MAX = 51
 [[nodiscard]] int summary_of(const struct action *action, struct str path,
 			     const struct json_value *command, const struct str *key_parts,
 			     struct arena *mem, struct str *out_json);
+
+/* The same form with a few values of a request whose action declares none; or empty. */
+struct str summary_of_json(struct str json, struct arena *mem);
+struct str summary_of_payload(const struct payload *payload, struct arena *mem);
 
 /*
  * A business key for a log or a report, as in "order=7, item=A", in `mem`. It is masked

@@ -5,5 +5,4 @@ sources += files(
   'message.c',
   'recognise.c',
   'schema.c',
-  'similar.c',
-  'span.c')
+  'similar.c')

@@ -2,7 +2,7 @@
 #ifndef MCP_MESSAGE_H
 #define MCP_MESSAGE_H
 
-#include "mcp/protocol/span.h"
+#include "json/span.h"
 
 enum { MCP_MESSAGE_MAX = 32 * 1024 * 1024, MCP_ID_MAX = 1024, MCP_TOOL_NAME_MAX = 256 };
 enum { MCP_VERSION_SIZE = 32 };

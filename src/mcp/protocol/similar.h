@@ -2,7 +2,7 @@
 #ifndef MCP_SIMILAR_H
 #define MCP_SIMILAR_H
 
-#include "mcp/protocol/span.h"
+#include "json/span.h"
 
 /*
  * Ignores the order of members, timeouts, empty values, white space around strings, and the order

@@ -1,7 +1,7 @@
 /* The user's settings come first, then the server's annotations. */
 #include "mcp/session/kind.h"
 
-#include "mcp/protocol/span.h"
+#include "json/span.h"
 
 #include <fnmatch.h>
 #include <stdio.h>

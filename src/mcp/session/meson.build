@@ -21,5 +21,4 @@ sources += files(
   'run.c',
   'server.c',
   'session.c',
-  'stored_v1/call_hold.c',
-  'summary.c')
+  'stored_v1/call_hold.c')

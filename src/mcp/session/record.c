@@ -1,5 +1,6 @@
 /* Describes an unprotected tool call and its outcome (see record.h). */
 #include "mcp/session/record.h"
+#include "gate/view/summary.h"
 
 #include "core/payload.h"
 #include "gate/caller/random_key.h"
@@ -38,8 +39,7 @@ struct recording *mcp_record_call(struct mcp_call *call)
 				arena_printf(mem, SETTINGS_MCP_PREFIX "%s", server));
 	write.path = tool_call_path(str_from(server), call->tool, mem);
 	if (settings->preview.requests)
-		write.summary = mcp_write_summary(&call->editor,
-						  SPAN_AT(call->message.params, "arguments"));
+		write.summary = summary_of_json(SPAN_AT(call->message.params, "arguments"), mem);
 	return policy.server.at && write.path.at ? mcp_record_begin(call, &write) : NULL;
 }
 

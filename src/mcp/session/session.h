@@ -380,9 +380,6 @@ struct str mcp_mask(struct editor *editor, const struct generation *generation, 
 struct str mcp_mask_child(struct editor *editor, const struct mcp_session *session, struct str text,
 			  enum mcp_mask_scope scope);
 
-/* summary.c: the first argument values, for operators; or empty. */
-struct str mcp_write_summary(struct editor *editor, struct str arguments);
-
 /* negotiate.c */
 /* Removes the revisions that the gateway does not know from a response to server/discover. */
 struct str mcp_hide_newer_versions(struct mcp_call *call, struct str response);

@@ -2,6 +2,7 @@
 #include "mcp/tools/tools.h"
 
 #include "core/path_mask.h"
+#include "gate/view/summary.h"
 #include "mcp/session/intercepted.h"
 #include "mcp/session/named.h"
 #include "mcp/session/server_writes.h"
@@ -259,7 +260,7 @@ static void summarise(struct mcp_call *call)
 
 	if (!call->own && !(action && action->field_count) &&
 	    call->request->policy.settings->preview.requests)
-		input->summary = mcp_write_summary(&call->editor, input->body);
+		input->summary = summary_of_json(input->body, &call->editor.mem);
 }
 
 void mcp_write_begin(struct mcp_call *call)

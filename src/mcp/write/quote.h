@@ -2,7 +2,7 @@
 #ifndef MCP_QUOTE_H
 #define MCP_QUOTE_H
 
-#include "mcp/protocol/span.h"
+#include "json/span.h"
 
 enum { MCP_QUOTE_MAX = 2000 };
 

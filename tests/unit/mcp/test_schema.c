@@ -1,7 +1,7 @@
 /* Each schema accepts one value and rejects another. What cannot be decided is rejected. */
 #include "mcp/protocol/schema.h"
 
-#include "mcp/protocol/span.h"
+#include "json/span.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,7 @@
 /* Shows that a call's summary and a request's preview hide the same values. */
 #include "gate/preview/body.h"
-#include "mcp/session/session.h"
+#include "gate/view/summary.h"
+#include "json/span.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -45,7 +46,7 @@ static void both_hide_the_same_values(void **state)
 		assert_masked(json, buf_str(&preview.text));
 		buf_fini(&preview.text);
 		editor_init(&editor);
-		assert_masked(json, mcp_write_summary(&editor, preview.body));
+		assert_masked(json, summary_of_json(preview.body, &editor.mem));
 		editor_fini(&editor);
 	}
 }

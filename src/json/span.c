@@ -1,5 +1,5 @@
 /* Finds values in JSON text and splices in new ones (see span.h). */
-#include "mcp/protocol/span.h"
+#include "json/span.h"
 
 #include "json/scan.h"
 

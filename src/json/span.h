@@ -5,8 +5,8 @@
  * checked, because a server's result must survive even if json_read() would reject it. Any input is
  * safe.
  */
-#ifndef MCP_SPAN_H
-#define MCP_SPAN_H
+#ifndef JSON_SPAN_H
+#define JSON_SPAN_H
 
 #include "json/json.h"
 
