@@ -536,7 +536,7 @@ int64_t policy_first_look_ms(const struct policy *policy)
 	if (action && action->probe.get.len && action->marker.at.len &&
 	    action->probe.every_ms < action->probe.settle_ms)
 		return action->probe.every_ms;
-	if (action && action->probe.get.len)
+	if (action_has_deciding_probe(action))
 		return action->probe.settle_ms > 0 ? action->probe.settle_ms : 1;
 	return may_resend ? FIRST_LOOK_MS : 0;
 }

@@ -239,16 +239,27 @@ static void check_paging(struct reading *reading, const struct action_draft *dra
 	check_parameter(reading, draft, "probe.scan.size_parameter", scan->size_parameter);
 }
 
-static bool are_pointers(const struct json_value *list)
+static bool is_pointer_value(const struct json_value *value)
 {
-	for (size_t i = 0; list->type == JSON_ARRAY && i < list->array.count; i++) {
-		const struct json_value *item = list->array.items[i];
+	return value->type == JSON_STRING && value->string.len && value_is_pointer(value->string);
+}
 
-		if (item->type != JSON_STRING || !item->string.len ||
-		    !value_is_pointer(item->string))
+static bool are_pointers(const struct json_value *same)
+{
+	for (size_t i = 0; same->type == JSON_ARRAY && i < same->array.count; i++) {
+		if (!is_pointer_value(same->array.items[i]))
 			return false;
 	}
-	return list->type == JSON_ARRAY && list->array.count <= RULE_PARTS_MAX;
+	for (size_t i = 0; same->type == JSON_OBJECT && i < same->object.count; i++) {
+		const struct json_member *pair = &same->object.members[i];
+
+		if (!pair->name.len || !value_is_pointer(pair->name) ||
+		    !is_pointer_value(pair->value))
+			return false;
+	}
+	return same->type == JSON_ARRAY
+		       ? same->array.count <= RULE_PARTS_MAX
+		       : same->type == JSON_OBJECT && same->object.count <= RULE_PARTS_MAX;
 }
 
 void check_scan(struct reading *reading, struct action_draft *draft)
@@ -260,9 +271,9 @@ void check_scan(struct reading *reading, struct action_draft *draft)
 	scan->is_declared = draft_gives(draft, "probe.scan");
 	if (!scan->is_declared || draft_is_refused(draft, "probe.scan"))
 		return;
-	if (!draft_gives(draft, "marker"))
+	if (!draft_gives(draft, "marker") && !draft->action.unique.confirms)
 		complain(reading, draft, "probe.scan", "has no marker to search for",
-			 "add one to the action, as in marker: {at: /reference}");
+			 "add one, as in marker: {at: /reference}, or set unique.confirm");
 	for (size_t i = 0; i < sizeof(replaced) / sizeof(replaced[0]); i++) {
 		if (draft_gives(draft, replaced[i]))
 			complain(reading, draft, replaced[i], "cannot be combined with scan",
@@ -270,7 +281,8 @@ void check_scan(struct reading *reading, struct action_draft *draft)
 	}
 	if (scan->same && !are_pointers(scan->same))
 		complain(reading, draft, "probe.scan.same",
-			 "is not a list of 1 to 16 JSON pointers", "write it as in same: [/title]");
+			 "is not a list or mapping of 1 to 16 JSON pointers",
+			 "write it as in same: [/title] or same: {/issue/notes: /notes}");
 	need(reading, draft, "probe.scan.created", scan->updated.len > 0,
 	     "add the creation time, as in created: /created_at");
 	check_paging(reading, draft);

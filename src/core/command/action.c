@@ -81,12 +81,18 @@ bool action_keeps_request(const struct action *action)
 	       action->job.is_declared || action_may_resend(action);
 }
 
+bool action_has_deciding_probe(const struct action *action)
+{
+	return action && action->probe.get.len &&
+	       (action->marker.at.len || !action->probe.scan.is_declared);
+}
+
 bool action_can_prove_absence(const struct action *action)
 {
 	static const uint64_t none[STATUS_WORDS];
 	const struct rule_inquiry *probe = &action->probe;
 
-	return probe->scan.is_declared ? probe->scan.is_consistent
+	return probe->scan.is_declared ? probe->scan.is_consistent && action->marker.at.len
 				       : memcmp(probe->absent, none, sizeof(none)) != 0;
 }
 

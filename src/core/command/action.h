@@ -175,6 +175,9 @@ struct action {
 /* Whether an empty result of its probe can show that a write was not made. */
 bool action_can_prove_absence(const struct action *action);
 
+/* Can its probe resolve a write? A scan without a marker only informs a model. NULL has none. */
+bool action_has_deciding_probe(const struct action *action);
+
 /* The field of that name; NULL: none is declared. */
 const struct action_field *action_field(const struct action_field *fields, size_t count,
 					struct str name);

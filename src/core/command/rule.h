@@ -171,7 +171,7 @@ struct rule_scan {
 	bool is_declared;
 	struct str items;			 /* pointer to the list */
 	struct str marker, id, created, updated; /* pointers into an item; the last two optional */
-	const struct json_value *same;		 /* list of pointers to compare; or NULL */
+	const struct json_value *same;		 /* see resemblance_pair(); or NULL */
 	int order;				 /* enum scan_order */
 	int64_t margin_ms;			 /* for clock skew */
 	int paging;				 /* enum scan_paging */

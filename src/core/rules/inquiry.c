@@ -13,6 +13,7 @@
 #include "core/rules/evidence.h"
 #include "core/rules/hit_age.h"
 #include "core/rules/partial.h"
+#include "core/rules/resemblance.h"
 #include "core/rules/reshape.h"
 #include "core/rules/response.h"
 
@@ -547,12 +548,16 @@ static void hash_scan(struct hasher *hasher, const struct rule_scan *scan)
 				    scan->more,	   scan->parameter, scan->size_parameter};
 	const uint8_t how[] = {(uint8_t)scan->order, (uint8_t)scan->paging,
 			       (uint8_t)scan->first_page, scan->is_keyset, scan->is_consistent};
+	struct same_pair pair;
 
 	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
 		hasher_add_part(hasher, parts[i]);
 	hasher_add(hasher, how, sizeof(how));
-	for (size_t i = 0; scan->same && i < scan->same->array.count; i++)
-		hasher_add_part(hasher, scan->same->array.items[i]->string);
+	for (size_t i = 0; resemblance_pair(scan, i, &pair); i++) {
+		hasher_add_part(hasher, pair.sent);
+		if (!str_equal(pair.sent, pair.shown))
+			hasher_add(hasher, pair.shown.at, pair.shown.len);
+	}
 }
 
 #define SLACK_HISTORY(filter)                                                                      \

@@ -40,6 +40,7 @@ struct inquiry_input {
 	int64_t earliest_ms; /* that the first attempt can have been if our clock was wrong; or 0 */
 	struct str query;    /* the write's, without "?" */
 	bool is_completed;   /* so `request`, `query` and `marked_text` are no longer known */
+	struct new_items *new_items; /* that a scan adds to, in place of its own verdict; or NULL */
 	const struct json_value *response;   /* of a completed write; or NULL */
 	const struct json_value *const *key; /* see template_values */
 

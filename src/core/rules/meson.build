@@ -5,6 +5,7 @@ sources += files(
   'declared/field_digests.c',
   'declared/fields.c',
   'declared/key.c',
+  'declared/new_items.c',
   'declared/retry.c',
   'distinct.c',
   'denial.c',

@@ -20,6 +20,7 @@ struct walk {
 	const struct json_value *body;
 	struct str result; /* pointer to the result list */
 	bool is_tool;
+	bool trusts_resource; /* one that holds the list says nothing about it in unknown fields */
 	char pointer[POINTER_MAX]; /* of the field being checked; after a finding, of that field */
 	size_t len;
 };
@@ -118,7 +119,7 @@ static enum partial_kind check_field(struct walk *walk, struct str name,
 		    harmless_field(name, value, &context) || is_tool_text(walk, value, context.mem))
 			return PARTIAL_NONE;
 		if (value->type != JSON_OBJECT && value->type != JSON_ARRAY)
-			return PARTIAL_UNKNOWN;
+			return context.page.is_envelope ? PARTIAL_UNKNOWN : PARTIAL_NONE;
 		context.is_metadata &= value->type == JSON_OBJECT && harmless_container(&words);
 	}
 	context.parent = words;
@@ -140,6 +141,8 @@ static enum partial_kind check_contents(struct walk *walk, const struct json_val
 
 	if (value->type == JSON_ARRAY)
 		count = value->array.count;
+	if (walk->trusts_resource && encloses_result(walk) && json_member(value, STR("id")))
+		context.page.is_envelope = false;
 	context.object = is_object ? value : NULL;
 	context.page.says_last_page |= is_object && paging_says_last_page(value);
 	for (size_t i = 0; i < count; i++) {
@@ -176,7 +179,8 @@ static enum partial_kind check_body(const struct rule_inquiry *inquiry,
 	struct walk walk = {.inquiry = inquiry,
 			    .body = body,
 			    .result = result_of(inquiry, body, seen),
-			    .is_tool = input->action && input->action->tool.len};
+			    .is_tool = input->action && input->action->tool.len,
+			    .trusts_resource = input->new_items != NULL};
 	const struct harmless_context context = {.page = {.seen = seen, .is_envelope = true},
 						 .parent = words_of(STR("")),
 						 .is_metadata = true,

@@ -10,6 +10,7 @@
 #include "core/name_words.h"
 #include "core/query.h"
 #include "core/rules/hit_age.h"
+#include "core/rules/resemblance.h"
 #include "core/rules/response.h"
 
 #include <stdio.h>
@@ -76,10 +77,10 @@ static bool is_past_local_date(struct str text, int64_t until_ms)
 /* The marked text and the fields of scan.same are contents, such as the title "2026-03-02". */
 static bool is_content(const struct search *search, struct str name)
 {
-	const struct json_value *same = search->inquiry->scan.same;
+	struct same_pair pair;
 
-	for (size_t i = 0; same && i < same->array.count; i++) {
-		if (str_equal(name, inquiry_last_step(same->array.items[i]->string)))
+	for (size_t i = 0; resemblance_pair(&search->inquiry->scan, i, &pair); i++) {
+		if (str_equal(name, inquiry_last_step(pair.sent)))
 			return true;
 	}
 	return str_equal(name, inquiry_last_step(search->input->marker->rule.at));

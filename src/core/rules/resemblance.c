@@ -9,6 +9,7 @@
 #include "core/rules/resemblance.h"
 
 #include "core/rules/hit_age.h"
+#include "core/rules/mask.h"
 #include "core/rules/match.h"
 #include "core/rules/response.h"
 #include "core/text.h"
@@ -18,35 +19,69 @@ enum { VALUES_MAX = 64, SEARCHED_MAX = 64 };
 
 struct comparison {
 	const struct rule_scan *rule;
+	const struct inquiry_input *input;
 	const struct json_value *item;
 	struct str marked_name; /* of the request's field that took the marker */
 	struct arena *mem;
+	bool is_exact; /* a text does not agree with one that contains it */
 	size_t values, agreements, contradictions;
-	bool shows_phrase, shows_marked_text;
+	bool shows_phrase, shows_marked_text, lacks_phrase, lacks_marked_text;
+	bool has_text, has_empty_text; /* where the request has one */
+	struct str text;	       /* the first such phrase that may be shown, or else a word */
 };
 
 static void compare(struct comparison *comparison, struct str name, const struct json_value *sent);
 
+static struct comparison compare_all(const struct rule_scan *rule,
+				     const struct inquiry_input *input,
+				     const struct json_value *item, bool is_exact,
+				     struct arena *mem)
+{
+	struct comparison comparison = {.rule = rule,
+					.input = input,
+					.item = item,
+					.marked_name = inquiry_last_step(input->marker->rule.at),
+					.mem = mem,
+					.is_exact = is_exact};
+
+	if (input->request)
+		compare(&comparison, STR(""), input->request);
+	return comparison;
+}
+
 enum resemblance resemblance_of(const struct rule_scan *rule, const struct inquiry_input *input,
 				const struct json_value *item, struct arena *mem)
 {
-	enum same_fields same = resemblance_of_fields(rule, input->request, item);
-	struct comparison comparison = {.rule = rule,
-					.item = item,
-					.marked_name = inquiry_last_step(input->marker->rule.at),
-					.mem = mem};
+	enum same_fields same = resemblance_of_fields(rule, input, item);
+	const struct comparison comparison = compare_all(rule, input, item, false, mem);
 
 	if (same == SAME_EQUAL)
 		return RESEMBLANCE_CLOSE;
-	if (input->request)
-		compare(&comparison, STR(""), input->request);
 	if (same == SAME_DIFFERENT)
 		return comparison.shows_marked_text ? RESEMBLANCE_CLOSE : RESEMBLANCE_NONE;
 	if (comparison.shows_phrase || comparison.values > VALUES_MAX)
 		return RESEMBLANCE_CLOSE;
 	if (comparison.contradictions > comparison.agreements)
 		return RESEMBLANCE_NONE;
-	return comparison.agreements ? RESEMBLANCE_CLOSE : RESEMBLANCE_UNKNOWN;
+	if (comparison.agreements)
+		return RESEMBLANCE_CLOSE;
+	return comparison.has_empty_text ? RESEMBLANCE_NONE : RESEMBLANCE_UNKNOWN;
+}
+
+enum equality equality_of(const struct rule_scan *rule, const struct inquiry_input *input,
+			  const struct json_value *item, struct arena *mem, struct str *out_text)
+{
+	enum same_fields same = resemblance_of_fields(rule, input, item);
+	const struct comparison comparison = compare_all(rule, input, item, true, mem);
+	bool is_equal = same == SAME_NOT_SENT
+				? comparison.agreements && !comparison.contradictions &&
+					  !comparison.lacks_phrase
+				: same == SAME_EQUAL;
+
+	*out_text = comparison.text;
+	if (is_equal && !comparison.lacks_marked_text && (same || !comparison.has_empty_text))
+		return EQUALITY_EQUAL;
+	return comparison.has_empty_text && !comparison.has_text ? EQUALITY_EMPTY : EQUALITY_OTHER;
 }
 
 bool resemblance_is_cut(struct str shown, struct str sent)
@@ -67,20 +102,37 @@ static bool is_same_value(const struct json_value *sent, const struct json_value
 	       resemblance_is_cut(shown->string, sent->string);
 }
 
+bool resemblance_pair(const struct rule_scan *rule, size_t index, struct same_pair *out_pair)
+{
+	const struct json_value *same = rule->same;
+	bool is_list = same && same->type == JSON_ARRAY;
+
+	if (!same || index >= (is_list ? same->array.count : same->object.count))
+		return false;
+	out_pair->shown =
+		(is_list ? same->array.items[index] : same->object.members[index].value)->string;
+	out_pair->sent = is_list ? out_pair->shown : same->object.members[index].name;
+	return true;
+}
+
 enum same_fields resemblance_of_fields(const struct rule_scan *rule,
-				       const struct json_value *request,
+				       const struct inquiry_input *input,
 				       const struct json_value *item)
 {
 	enum same_fields result = SAME_NOT_SENT;
+	struct same_pair pair;
 
-	for (size_t i = 0; rule->same && request && i < rule->same->array.count; i++) {
-		struct str pointer = rule->same->array.items[i]->string;
-		const struct json_value *sent = json_at(request, pointer);
-		const struct json_value *shown = json_at(item, pointer);
+	for (size_t i = 0; input->request && resemblance_pair(rule, i, &pair); i++) {
+		const struct json_value *sent = json_at(input->request, pair.sent);
+		const struct json_value *shown = json_at(item, pair.shown);
+		const struct json_value marked = {.type = JSON_STRING,
+						  .string = input->marked_text};
+		bool is_marked = marked.string.len && str_equal(pair.sent, input->marker->rule.at);
 
 		if (!response_is_set(sent) || sent->type > JSON_STRING)
 			continue;
-		if (!shown || !is_same_value(sent, shown))
+		if (!shown ||
+		    !(is_same_value(sent, shown) || (is_marked && is_same_value(&marked, shown))))
 			return SAME_DIFFERENT;
 		result = SAME_EQUAL;
 	}
@@ -93,20 +145,20 @@ static bool is_phrase(struct str text)
 }
 
 /* An edit or a rendering may have added to a phrase. The JSON depth limit bounds the recursion. */
-static bool shows_text(const struct json_value *shown, const struct json_value *sent)
+static bool shows_text(const struct json_value *shown, const struct json_value *sent, bool is_exact)
 {
 	for (size_t i = 0; shown->type == JSON_ARRAY && i < shown->array.count; i++) {
-		if (shows_text(shown->array.items[i], sent))
+		if (shows_text(shown->array.items[i], sent, is_exact))
 			return true;
 	}
 	for (size_t i = 0; shown->type == JSON_OBJECT && i < shown->object.count; i++) {
-		if (shows_text(shown->object.members[i].value, sent))
+		if (shows_text(shown->object.members[i].value, sent, is_exact))
 			return true;
 	}
 	if (shown->type != JSON_STRING)
 		return false;
 	return is_same_value(sent, shown) ||
-	       (is_phrase(sent->string) && shown->string.len >= sent->string.len &&
+	       (!is_exact && is_phrase(sent->string) && shown->string.len >= sent->string.len &&
 		text_contains_nocase(shown->string, str_cut(sent->string, SEARCHED_MAX)));
 }
 
@@ -124,21 +176,55 @@ static const struct json_value *field_named(const struct json_value *object, str
 	return found;
 }
 
+/* The item's field that stands for `sent`; or NULL. */
+static const struct json_value *counterpart(const struct comparison *comparison, struct str name,
+					    const struct json_value *sent)
+{
+	const struct json_value *shown = field_named(comparison->item, name);
+	struct same_pair pair;
+
+	for (size_t i = 0; resemblance_pair(comparison->rule, i, &pair); i++) {
+		if (json_at(comparison->input->request, pair.sent) == sent)
+			return json_at(comparison->item, pair.shown);
+	}
+	if (!shown && str_equal(name, comparison->marked_name) && comparison->rule->marker.len)
+		return json_at(comparison->item, comparison->rule->marker);
+	return shown;
+}
+
+/* A field that the item lacks is not empty, because its pointer may be wrong. */
+static void note_text(struct comparison *comparison, struct str name,
+		      const struct json_value *shown)
+{
+	if (!shown || (shown->type != JSON_STRING && shown->type != JSON_NULL))
+		return;
+	comparison->has_empty_text |= !response_is_set(shown);
+	comparison->has_text |= response_is_set(shown);
+	if (response_is_set(shown) && !is_phrase(comparison->text) &&
+	    !mask_hides_field(comparison->input->action, name))
+		comparison->text = shown->string;
+}
+
 static void compare_scalar(struct comparison *comparison, struct str name,
 			   const struct json_value *sent)
 {
-	const struct json_value *shown = field_named(comparison->item, name);
-	bool is_marked = str_equal(name, comparison->marked_name);
+	const struct json_value *shown = counterpart(comparison, name, sent);
+	bool is_marked = name.len && str_equal(name, comparison->marked_name);
+	bool is_text = sent->type == JSON_STRING;
 	struct instant unused;
 
-	if (sent->type == JSON_STRING && shows_text(comparison->item, sent)) {
+	if (is_text && shows_text(comparison->item, sent, comparison->is_exact)) {
+		note_text(comparison, name, sent);
 		comparison->agreements++;
 		comparison->shows_phrase |= is_phrase(sent->string);
 		comparison->shows_marked_text |= is_marked;
 		return;
 	}
-	if (!shown && is_marked && comparison->rule->marker.len)
-		shown = json_at(comparison->item, comparison->rule->marker);
+	if (is_text) {
+		note_text(comparison, name, shown);
+		comparison->lacks_phrase |= is_phrase(sent->string);
+		comparison->lacks_marked_text |= is_marked;
+	}
 	if (!response_is_set(shown) || (shown->type != JSON_STRING && shown->type != JSON_NUMBER))
 		return;
 	if (match_values(sent, shown, comparison->mem))

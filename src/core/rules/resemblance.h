@@ -11,9 +11,17 @@ enum same_fields {
 	SAME_DIFFERENT,
 };
 
-/* `request` may be NULL. */
+/* Pointers into the request and the item. */
+struct same_pair {
+	struct str sent, shown;
+};
+
+/* False if scan.same has no entry with that index. */
+bool resemblance_pair(const struct rule_scan *rule, size_t index, struct same_pair *out_pair);
+
+/* Here and below, input->marker is not NULL. */
 enum same_fields resemblance_of_fields(const struct rule_scan *rule,
-				       const struct json_value *request,
+				       const struct inquiry_input *input,
 				       const struct json_value *item);
 
 enum resemblance {
@@ -22,9 +30,18 @@ enum resemblance {
 	RESEMBLANCE_CLOSE,
 };
 
-/* input->marker is not NULL. */
 enum resemblance resemblance_of(const struct rule_scan *rule, const struct inquiry_input *input,
 				const struct json_value *item, struct arena *mem);
+
+enum equality {
+	EQUALITY_OTHER,
+	EQUALITY_EMPTY, /* the item is empty wherever it could show a text of the request */
+	EQUALITY_EQUAL,
+};
+
+/* Stricter than resemblance. *out_text is the item's most telling compared text; or empty. */
+enum equality equality_of(const struct rule_scan *rule, const struct inquiry_input *input,
+			  const struct json_value *item, struct arena *mem, struct str *out_text);
 
 /* Whether the upstream may have shortened `sent` to `shown`, perhaps with an ellipsis. */
 bool resemblance_is_cut(struct str shown, struct str sent);

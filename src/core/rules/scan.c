@@ -9,17 +9,23 @@
 #include "core/rules/scan.h"
 
 #include "base/base32.h"
+#include "core/rules/declared/new_items.h"
 #include "core/rules/hit_age.h"
+#include "core/rules/json_edit.h"
+#include "core/rules/mask.h"
 #include "core/rules/partial.h"
 #include "core/rules/request_date.h"
 #include "core/rules/resemblance.h"
 #include "core/rules/reshape.h"
 #include "core/rules/response.h"
+#include "core/rules/template.h"
+#include "core/text.h"
 
 enum {
 	MEASURED_MARGIN_MS = 10 * 1000, /* after correcting by Date */
 	PRECISION_MS = 1000,		/* of Date and of most timestamps */
 	IGNORED_FIELDS = 3,
+	QUOTE_MAX = 120,
 };
 
 /* One response being judged. */
@@ -32,6 +38,8 @@ struct page {
 	int64_t sent_ms;	    /* the first attempt, by the slower of the two clocks */
 	int64_t wide_ms, narrow_ms; /* that, less each margin */
 };
+
+static void check_request_date(const struct page *page);
 
 void scan_start(struct scan *scan, const struct rule_inquiry *inquiry, int64_t sent_ms,
 		struct arena *mem)
@@ -212,8 +220,7 @@ static void read_unmarked_item(const struct page *page, const struct json_value 
 	if (scan->no_absence || input->is_completed || !is_from_attempts(page, item) ||
 	    has_other_marker(page, field))
 		return;
-	if (shows_edit(page, item) &&
-	    resemblance_of_fields(rule, input->request, item) != SAME_DIFFERENT)
+	if (shows_edit(page, item) && resemblance_of_fields(rule, input, item) != SAME_DIFFERENT)
 		rule_out_absence(scan,
 				 "An item from the time of the write was edited, according to",
 				 rule->updated, ", and may have lost the marker.");
@@ -232,7 +239,7 @@ static bool shows_request(const struct page *page, const struct json_value *item
 			  const struct json_value *field, enum marker_match match)
 {
 	const struct inquiry_input *input = page->input;
-	enum same_fields same = resemblance_of_fields(page->rule, input->request, item);
+	enum same_fields same = resemblance_of_fields(page->rule, input, item);
 
 	if (input->is_completed || match == MARKER_EXACT)
 		return same != SAME_DIFFERENT;
@@ -240,35 +247,90 @@ static bool shows_request(const struct page *page, const struct json_value *item
 	       str_starts_with(field->string, input->marked_text);
 }
 
-static bool is_equal_and_newer(const struct page *page, const struct json_value *item)
+static struct str quote_item(const struct page *page, struct str text, const struct json_value *url)
 {
-	const struct inquiry_input *input = page->input;
-	const struct json_value *sent =
-		input->request ? json_at(input->request, input->marker->rule.at) : NULL;
-	const struct json_value *shown = json_at(item, page->rule->marker);
-	/* Date is rounded down, so equal clocks seem to differ by up to that much. */
-	bool is_in_step = input->clock_offset_ms <= 0 && input->clock_offset_ms > -PRECISION_MS;
-	int64_t sent_ms = input->sent_ms + (is_in_step ? 0 : input->clock_offset_ms);
-	struct instant created;
+	struct buf out;
 
-	if (!time_at(page, item, page->rule->created, &created) ||
-	    created.latest_ms + PRECISION_MS <= sent_ms)
-		return false;
-	if (sent && sent->type == JSON_STRING &&
-	    !request_marker_is_same_text(
-		    sent->string, shown && shown->type == JSON_STRING ? shown->string : STR("")))
-		return false;
-	return resemblance_of_fields(page->rule, input->request, item) != SAME_DIFFERENT &&
-	       resemblance_of(page->rule, input, item, page->scratch) == RESEMBLANCE_CLOSE;
+	buf_init(&out, (size_t)32 * QUOTE_MAX);
+	if (url && url->type == JSON_STRING) {
+		mask_url(page->input->action, url->string, QUOTE_MAX, &out);
+		buf_append_byte(&out, ' ');
+	}
+	mask_text(page->input->action, text, QUOTE_MAX, &out);
+	text = str_trim(text_take(&out, page->scratch));
+	return text.len ? json_quote(text, page->scratch) : STR("an item");
 }
 
-static void read_equal_item(const struct page *page, const struct json_value *item)
+/* The pointers of `response` address a whole response, whose envelope the item lacks. */
+static const struct json_value *result_field(const struct page *page, const struct json_value *item,
+					     struct str pointer)
 {
-	struct scan_candidate next = {.id = STR(""), .is_exact = true};
+	item = pointer.len ? reshape_rename(page->scan->inquiry, item, page->scratch) : NULL;
+	return item ? json_member(item, inquiry_last_step(pointer)) : NULL;
+}
 
-	if (!page->scan->candidate.body.len && is_equal_and_newer(page, item) &&
-	    json_canonical_str(item, page->scratch, &next.body) == 0)
-		keep_candidate(page->scan, next);
+static struct str reference_of(const struct page *page, const struct json_value *item)
+{
+	const struct json_value *id =
+		result_field(page, item, page->input->action->response.reference);
+	struct str text;
+
+	id = id ? id : json_at(item, page->rule->id);
+	if (id && id->type == JSON_STRING)
+		return id->string;
+	return id && id->type == JSON_NUMBER && json_canonical_str(id, page->scratch, &text) == 0
+		       ? text
+		       : STR("");
+}
+
+/* False if it is too old to matter. */
+static bool date_item(const struct page *page, const struct json_value *item, struct new_item *out)
+{
+	const struct inquiry_input *input = page->input;
+	/* Date is rounded down, so equal clocks seem to differ by up to that much. */
+	bool is_in_step = input->clock_offset_ms <= 0 && input->clock_offset_ms > -PRECISION_MS;
+	int64_t offset_ms = is_in_step ? 0 : input->clock_offset_ms;
+	struct instant created;
+
+	if (!time_at(page, item, page->rule->created, &created)) {
+		out->created = (struct instant){0, INT64_MAX};
+		out->may_be_new = is_from_attempts(page, item);
+		return out->may_be_new;
+	}
+	out->created =
+		(struct instant){created.earliest_ms - offset_ms - (offset_ms ? PRECISION_MS : 0),
+				 created.latest_ms - offset_ms + PRECISION_MS};
+	out->is_new = out->created.latest_ms > input->sent_ms;
+	out->may_be_new = out->equality == EQUALITY_EQUAL
+				  ? created.latest_ms >= page->narrow_ms
+				  : out->is_new && is_from_attempts(page, item);
+	return created.latest_ms >= page->wide_ms;
+}
+
+static void collect_item(const struct page *page, const struct json_value *item, size_t position)
+{
+	const struct inquiry_input *input = page->input;
+	const struct json_value *field = json_at(item, page->rule->marker);
+	struct new_item next = {.position = position};
+	struct str text;
+
+	next.equality = equality_of(page->rule, input, item, page->scratch, &text);
+	if (input->marker->value.len) {
+		next.is_own = request_marker_match(field, input->marker->value,
+						   input->marked_text) == MARKER_EXACT;
+		if (!next.is_own && has_other_marker(page, field))
+			return;
+	}
+	if (next.equality == EQUALITY_EQUAL && is_created_before(page, item, page->narrow_ms))
+		check_request_date(page);
+	if (!date_item(page, item, &next))
+		return;
+	next.id = reference_of(page, item);
+	next.text =
+		quote_item(page, text, result_field(page, item, input->action->response.resource));
+	if (!new_items_add(input->new_items, next, page->rule->order == SCAN_NEWEST_FIRST,
+			   page->scan->mem))
+		page->scan->no_absence = "The list has too many new items.";
 }
 
 static void read_item(const struct page *page, const struct json_value *item)
@@ -460,10 +522,14 @@ static struct inquiry_result conclude(const struct page *page)
 	if (is_sent_in_future(page))
 		return inconclusive("No item has the marker, but the first attempt lies in the "
 				    "future. The gateway's clock was set back since then.");
-	if (!page->rule->is_consistent && !(page->input->is_completed && scan->no_absence))
+	if (!page->rule->is_consistent && !page->input->new_items &&
+	    !(page->input->is_completed && scan->no_absence))
 		return inconclusive("No item has the marker, but the list is not declared "
 				    "consistent, so it may still appear.");
-	check_request_date(page);
+	if (!page->input->new_items || has_seen_enough(page) ||
+	    template_has(scan->inquiry->get, STR(TEMPLATE_SINCE)) ||
+	    template_has(scan->inquiry->get, STR(TEMPLATE_SINCE_UNIX)))
+		check_request_date(page);
 	if (scan->no_absence)
 		return (struct inquiry_result){
 			.verdict = INQUIRY_DOUBT, .why = scan->no_absence, .field = scan->field};
@@ -576,9 +642,12 @@ bool scan_page(struct scan *scan, const struct inquiry_input *input, struct aren
 	count = page.response.items->array.count;
 	seen = scan->pager.offset + count;
 	check_order(&page);
-	for (size_t i = 0; i < count; i++)
-		(input->marker->value.len ? read_item : read_equal_item)(
-			&page, page.response.items->array.items[i]);
+	for (size_t i = 0; i < count; i++) {
+		if (input->new_items)
+			collect_item(&page, page.response.items->array.items[i], seen - count + i);
+		else
+			read_item(&page, page.response.items->array.items[i]);
+	}
 	progress = scan_pager_advance(&scan->pager, &page.response, scan->mem);
 	check_envelope(&page, seen, progress == SCAN_END);
 	has_ended = progress == SCAN_END || (progress != SCAN_DETACHED && has_seen_enough(&page));

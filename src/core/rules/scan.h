@@ -6,8 +6,8 @@
  * needs a list that is declared consistent and was read, without a gap, to its end or back to the
  * first attempt, and no unmarked item that may be the write. Everything else is inconclusive.
  *
- * With an empty marker, it finds an item that equals the request and is not older. That is no
- * proof.
+ * With inquiry_input.new_items it only collects those, and the marker may be empty. Absent then
+ * means that none can be missing.
  */
 #ifndef CORE_SCAN_H
 #define CORE_SCAN_H

@@ -121,9 +121,9 @@ bool template_searches_by_key(struct str text, const struct rule_unique *unique)
 
 bool template_is_marker_name(const struct action *action, struct str name)
 {
-	return action->marker.at.len &&
-	       (str_equal(name, STR(TEMPLATE_MARKER)) || str_equal(name, STR(TEMPLATE_SINCE)) ||
-		str_equal(name, STR(TEMPLATE_SINCE_UNIX)));
+	if (str_equal(name, STR(TEMPLATE_SINCE)) || str_equal(name, STR(TEMPLATE_SINCE_UNIX)))
+		return action->marker.at.len || action->probe.scan.is_declared;
+	return action->marker.at.len && str_equal(name, STR(TEMPLATE_MARKER));
 }
 
 bool template_needs_marker(const struct action *action)

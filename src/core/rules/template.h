@@ -19,7 +19,7 @@ bool template_next(struct str *text, struct str *out_literal, struct str *out_na
 #define TEMPLATE_OPERATION	"operation"
 #define TEMPLATE_TOKEN		"token"
 
-/* And those of an action with a marker. Other actions may have fields of these names. */
+/* And those of an action with a marker or a scan. Other actions may have fields of these names. */
 #define TEMPLATE_MARKER	    "marker"
 #define TEMPLATE_SINCE	    "since"
 #define TEMPLATE_SINCE_UNIX "since_unix"

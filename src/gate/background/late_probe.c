@@ -136,6 +136,14 @@ static bool has_route(const struct action *action, struct str method, struct str
 	return str_equal(method, action->method) && route_values(&action->route, path, unused);
 }
 
+static bool has_destination(const struct policy *policy, const struct store_request *request,
+			    struct str path)
+{
+	return downstream_key_is_for(request->key_place, policy_service(policy)) &&
+	       policy->action->upstream == policy->upstream &&
+	       has_route(policy->action, request->method, path);
+}
+
 /* 0, or nonzero if a value or memory is missing. */
 static int fill(const struct policy *policy, const struct store_command *found,
 		const struct fingerprint_command *reading, struct str *out_parts,
@@ -172,6 +180,21 @@ int late_probe_read_search(const struct policy *policy, const struct store_comma
 	return r == 0 ? fill(policy, found, &reading, out->parts, &out->question) : r;
 }
 
+bool late_probe_read_scan(const struct policy *policy, const struct store_command *found,
+			  struct str *out_question)
+{
+	const struct action *action = policy->action;
+	struct fingerprint_command reading = {0};
+	struct str parts[RULE_PARTS_MAX];
+
+	return found->find.request.method.len &&
+	       ask_read_request(policy, &found->find.request, found->mem, &reading) == 0 &&
+	       has_destination(policy, &found->find.request, reading.path) &&
+	       !template_names_operation(action->probe.get) &&
+	       fill(policy, found, &reading, parts, out_question) == 0 &&
+	       (!template_has(*out_question, STR(TEMPLATE_MARKER)) || has_marker(action, found));
+}
+
 const char *late_probe_apply(const struct policy *policy, const struct vault *vault,
 			     struct store_command *found, int64_t *out_key_term)
 {
@@ -181,16 +204,14 @@ const char *late_probe_apply(const struct policy *policy, const struct vault *va
 	struct str parts[RULE_PARTS_MAX], question, pinned = {0};
 	struct fingerprint_command reading = {0};
 
-	if (!policy_is_declared_write(policy) || !action || !action->probe.get.len ||
+	if (!policy_is_declared_write(policy) || !action_has_deciding_probe(action) ||
 	    found->operation.state != STATE_UNKNOWN ||
 	    !plan_question(policy, &found->operation, &question))
 		return NULL;
 	if (!request->method.len || ask_read_request(policy, request, found->mem, &reading) != 0)
 		return "The request was not stored, or the action can no longer read it. Check the "
 		       "API, and " BY_HAND;
-	if (!downstream_key_is_for(request->key_place, policy_service(policy)) ||
-	    action->upstream != policy->upstream ||
-	    !has_route(action, request->method, reading.path))
+	if (!has_destination(policy, request, reading.path))
 		return "The write had another upstream URL, stored credential or route than its "
 		       "action has now. Restore that, or " BY_HAND;
 	if ((template_needs_marker(action) && !has_marker(action, found)) ||

@@ -32,6 +32,11 @@ const char *late_probe_find_action(const struct settings *settings,
 					 const struct store_command *found,
 					 struct late_search *out);
 
+/* The filled template of a scan for new items. False if it could miss the stored request's. */
+[[nodiscard]] bool late_probe_read_scan(const struct policy *policy,
+					const struct store_command *found,
+					struct str *out_question);
+
 /*
  * Gives found->operation the question of the policy's present probe, in found->mem and not in the
  * store. *out_key_term is then for store_move.key_term. Returns why that probe cannot be used, or

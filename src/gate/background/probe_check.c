@@ -158,6 +158,8 @@ static const char *prepare(struct probe_check *check, struct str *out_target)
 		return obstacle;
 	if (!action || !upstream || !action->probe.get.len)
 		return "The configuration declares no probe for this operation.";
+	if (!action_has_deciding_probe(action))
+		return "A scan without a marker decides nothing. Only a client's retry runs it.";
 	check->policy = policy_of(settings, action);
 	policy_use_upstream(&check->policy, (size_t)(upstream - settings->upstreams));
 	check->policy.account = operation->account;

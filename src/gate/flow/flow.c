@@ -59,7 +59,7 @@ static const struct flow_step flow[STEP_COUNT] = {
 					      TO(RECOVER) | TO(FINISH)),
 	[STEP_PAUSE]     = WAITS(pause,       TO(SETTLE) | TO(CLAIM)),
 	[STEP_RECOVER]   = WAITS(recover,     TO(ANSWER)),
-	[STEP_SCAN]      = WAITS(scan,        TO(ANSWER)),
+	[STEP_SCAN]      = WAITS(scan,        TO(CLAIM) | TO(RECLAIM) | TO(SCAN) | TO(ANSWER)),
 	[STEP_REVIEW]    = {"review", step_review, step_review, TO(ANSWER)},
 	[STEP_DELIVER]   = WAITS(deliver,     TO(ANSWER) | TO(FINISH)),
 	[STEP_ANSWER]    = WAITS(answer,      TO(FINISH) | TO(PAUSE)),

@@ -15,7 +15,7 @@
  * lets the sender wait for one probe after settle. admit follows a claim that met a pause. review
  * lets a run's report read the store before a replay. deliver may come before answer and finish, to
  * store whether a client gets the result of a write that is unique per content. scan looks for an
- * unmarked write, for a refusal to quote.
+ * unknown write in a list, for a model to read.
  *
  * A step does its part and says where to go; one that has to wait says so, and whoever wakes
  * it calls flow_wake() and does nothing else. The machine refuses a move that the table does

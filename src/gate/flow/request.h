@@ -134,6 +134,10 @@ struct request {
 	struct ask *ask; /* in `ask_mem`; NULL without a lookup */
 	struct arena ask_mem;
 
+	/* retry/scan.c */
+	struct write_scan *scan; /* or NULL */
+	struct scan_step *scan_step;
+
 	/* step_60_send */
 	struct buf lines; /* as they go upstream; see request_lines() */
 	struct forward forward;

@@ -286,7 +286,8 @@ static struct inquiry_input input_of(const struct ask *ask, struct str headers, 
 		.query =
 			str_from_index(ask->request.target, str_find(ask->request.target, '?') + 1),
 		.is_completed = is_completed(ask),
-		.marker = ask->marker.value.len || ask->seeks_equal_item ? &ask->marker : NULL,
+		.marker = ask->marker.value.len || ask->new_items ? &ask->marker : NULL,
+		.new_items = ask->new_items,
 		.marked_text = ask->marked_text,
 		.now_ms = now_ms,
 		.clock_offset_ms = ask->freshness.clock_offset_ms,
@@ -434,7 +435,7 @@ static bool recall_marker(struct ask *ask)
 			 (ask->only_reads || ask->inquiry == &ask->policy->action->probe) &&
 			 recovery_record_read(ask->operation->probe).marker.len;
 
-	if (ask->seeks_equal_item) {
+	if (ask->new_items && !is_marked) {
 		ask->marker = (struct request_marker){.rule = ask->policy->action->marker};
 		return true;
 	}

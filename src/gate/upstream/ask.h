@@ -10,6 +10,7 @@
 #define GATE_ASK_H
 
 #include "core/fingerprint/fingerprint.h"
+#include "core/rules/declared/new_items.h"
 #include "core/rules/inquiry.h"
 #include "core/rules/response.h"
 #include "core/rules/scan.h"
@@ -42,7 +43,7 @@ struct ask {
 	uint64_t account;	      /* see struct call */
 	struct other_results *others; /* see other_results.h; or NULL */
 	bool only_reads; /* no verdict: found_body becomes the decoded response, if there is one */
-	bool seeks_equal_item; /* a scan for an operation without a marker; see scan.h */
+	struct new_items *new_items; /* see scan.h; or NULL */
 	void *owner;
 	void (*done)(struct ask *ask); /* once, never inside ask_start() */
 

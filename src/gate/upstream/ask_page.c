@@ -140,8 +140,7 @@ const char *ask_page_prepare(struct ask *ask)
 	const struct rule_inquiry *inquiry = ask->inquiry;
 	struct str previous = ask->target, link = ask->scan.pager.link, values;
 
-	ask->target =
-		ask->marker.value.len || ask->seeks_equal_item ? fill_marker(ask) : ask->question;
+	ask->target = ask->marker.value.len || ask->new_items ? fill_marker(ask) : ask->question;
 	if (!ask->target.at)
 		return failed;
 	ask->searched = values = ask->target;

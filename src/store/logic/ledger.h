@@ -307,6 +307,13 @@ int64_t ledger_last_legacy_op(const struct ledger *ledger, const struct store_co
 				  const struct operation_id *id,
 				  struct store_operation **out_record);
 /*
+ * Replaces the "Name: value" lines of `stored` that `fresh` names; with `may_add`, also adds those
+ * that `stored` lacks. Every other header stays, because an approver may have seen it.
+ * 1 and *out_headers in `mem`; 0: nothing would change; FAIL_MEMORY.
+ */
+[[nodiscard]] int ledger_merge_credentials(struct str stored, struct str fresh, bool may_add,
+					   struct arena *mem, struct str *out_headers);
+/*
  * Apply command->credentials to a record whose response has been read. Outside a transaction, pass
  * `out_changes`: nothing is written, and it is set if a transaction is needed.
  */

@@ -93,12 +93,7 @@ static size_t write_line(struct str line, char *out)
 	return line.len + 1;
 }
 
-/*
- * Replaces the "Name: value" lines of `stored` that `fresh` names; with `may_add`, also adds those
- * that `stored` lacks. Every other header stays, because an approver may have seen it.
- * 1 and *out_headers in `mem`; 0: nothing would change; FAIL_MEMORY.
- */
-static int credentials_merge(struct str stored, struct str fresh, bool may_add, struct arena *mem,
+int ledger_merge_credentials(struct str stored, struct str fresh, bool may_add, struct arena *mem,
 			     struct str *out_headers)
 {
 	char *merged = arena_alloc(mem, stored.len + fresh.len + 2);
@@ -139,8 +134,8 @@ int ledger_renew_credentials(struct ledger *ledger, struct store_command *comman
 	arena_init(&mem, INT32_MAX); /* the stored body was bounded when it was claimed */
 	r = ledger_read_request(ledger, op, &mem, &request);
 	if (r == 0 && request.method.len)
-		r = credentials_merge(request.headers, command->caller.credentials,
-				      command->kind == STORE_CLAIM, &mem, &request.headers);
+		r = ledger_merge_credentials(request.headers, command->caller.credentials,
+					     command->kind == STORE_CLAIM, &mem, &request.headers);
 	if (r > 0 && out_changes) {
 		*out_changes = true;
 	} else if (r > 0) {

@@ -43,9 +43,6 @@ struct declared_write {
 	const struct request *request;
 	struct operation_id retried; /* the write that it is an identical retry of; or zero */
 
-	/* ../retry/scan.c */
-	struct str equal_item; /* a line for the refusal; or empty */
-
 	/* delivery.c */
 	enum client_report stored_report; /* what the store may say that its client has had */
 	struct arena report_mem;	  /* during STEP_DELIVER */

@@ -3,6 +3,7 @@
 
 #include "core/path_mask.h"
 #include "gate/flow/declared/declared.h"
+#include "gate/flow/retry/scan.h"
 #include "store/logic/ledger.h"
 #include "json/json.h"
 
@@ -255,11 +256,12 @@ static struct str quote_error(const struct request *request)
 static struct str describe(const struct request *request, enum problem problem)
 {
 	bool is_repeat = problem == PROBLEM_POSSIBLE_REPEAT;
+	bool is_found = is_repeat && request->scan && request->scan->verdict == SCAN_FOUND;
 	char id[OPERATION_ID_TEXT + 1];
 
 	operation_id_write(&request->result.id, id);
-	return arena_printf(request->mem, "%s Counterfoil: %s (operation %s).%.*s%.*s",
+	return arena_printf(request->mem, "%s Counterfoil: %s (operation %s).%s%.*s%.*s",
 			    lead_of(request, problem), problem_kind(problem)->slug, id,
-			    STR_ARG(is_repeat ? request->declared->equal_item : STR("")),
+			    is_found ? "\n" : "", STR_ARG(is_found ? request->scan->seen : STR("")),
 			    STR_ARG(is_repeat ? quote_error(request) : STR("")));
 }

@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "gate/background/background.h"
 #include "gate/flow/preview.h"
+#include "gate/flow/retry/scan.h"
 #include "gate/flow/withholding.h"
 #include "store/logic/rules.h"
 
@@ -197,7 +198,8 @@ static enum step refuse_after_error(struct request *request)
 			     "second write if the first made one.",
 			     request->command.operation.is_asked ? " after a new approval" : "")
 			.at;
-	return step_scan_is_due(request) ? STEP_SCAN : STEP_ANSWER;
+	return step_scan_is_due(request) ? scan_write(request, &request->result.id, STEP_ANSWER)
+					 : STEP_ANSWER;
 }
 
 /* The face quotes the response, which may be an error or a declined confirmation. */

@@ -1,0 +1,33 @@
+/*
+ * STEP_SCAN looks for an unknown write in its action's list, for a model to read. It resolves
+ * nothing, and does not touch request->command.
+ *
+ * It searches at once, and then at growing intervals while the verdict is SCAN_EARLY, until
+ * request->wait_until_ms or until the client leaves.
+ */
+#ifndef GATE_FLOW_SCAN_H
+#define GATE_FLOW_SCAN_H
+
+#include "gate/flow/request.h"
+
+enum scan_verdict {
+	SCAN_UNAVAILABLE, /* it has no scan or no stored request, or is no longer unknown */
+	SCAN_FOUND,	  /* a new item equals the request, and is no other operation's result */
+	SCAN_EARLY,	  /* none yet, and `settle` has not passed */
+	SCAN_ABSENT,	  /* at `settle` or later, the list has no new item that is unexplained */
+	SCAN_UNCLEAR, /* at `settle` or later: unexplained items, a cut list, or a failed search */
+};
+
+/* request->scan. A request may enter the step several times. */
+struct write_scan {
+	struct operation_id write; /* in: an unknown write of the request's caller, of any action */
+	enum step next;		   /* in */
+	enum scan_verdict verdict;
+	struct str seen;       /* whole sentences, in the request's memory; or empty */
+	int64_t settles_in_ms; /* with SCAN_EARLY */
+};
+
+/* Sets a new request->scan, and returns STEP_SCAN. Without memory: NULL and `next`. */
+enum step scan_write(struct request *request, const struct operation_id *write, enum step next);
+
+#endif
