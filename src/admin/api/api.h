@@ -217,6 +217,7 @@ void api_show_session(struct api_call *call);
 void api_sign_out(struct api_call *call);
 
 void api_events(struct api_call *call);
+void api_changes(struct api_call *call);
 void api_outcomes(struct api_call *call);
 
 void api_list_operations(struct api_call *call);

@@ -109,6 +109,13 @@ static const struct api_endpoint endpoints[] = {
 	},
 	{
 		.method = "GET",
+		.path = "/api/changes",
+		.power = POWER_LOOK,
+		.handler = api_changes,
+		.summary = "get a version that differs after each change",
+	},
+	{
+		.method = "GET",
 		.path = "/api/outcomes",
 		.power = POWER_LOOK,
 		.is_of_all = true,

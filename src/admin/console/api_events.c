@@ -40,6 +40,8 @@ struct listeners {
 	struct store_stats was; /* at the last look */
 	uint64_t blocking;	/* gate.needing_operator then */
 	uint64_t verifications; /* beginnings and ends, at the last look */
+	uint64_t polled[3];	/* the counters at the last GET /api/changes */
+	int64_t version;	/* when such a request last found them changed */
 };
 
 /* -- one listener ------------------------------------------------------------------ */
@@ -214,4 +216,35 @@ void api_events(struct api_call *call)
 		api_problem(call, PROBLEM_OVERLOADED, "Too many event streams are open.");
 	else
 		begin(call, listener);
+}
+
+/*
+ * For browsers: their few connections to a host are shared by all tabs, so a tab cannot keep one.
+ * The version is a time, because the counters would show one account how busy the others are.
+ */
+void api_changes(struct api_call *call)
+{
+	struct listeners *listeners = call->admin->listeners;
+	struct gate *gate = call->admin->gate;
+	struct verification_look look;
+	struct store_stats stats;
+	struct json_writer json;
+	struct buf body;
+
+	verification_look(call->admin->verification, &look);
+	gate_store_stats(gate, &stats);
+	const typeof(listeners->polled) counters = {stats.changes + look.changes,
+						    stats.open[STATE_AWAITING_APPROVAL],
+						    gate->needing_operator};
+
+	if (memcmp(counters, listeners->polled, sizeof(counters)) != 0) {
+		int64_t now_ms = env_wall_ms(gate->env);
+
+		listeners->version = now_ms > listeners->version ? now_ms : listeners->version + 1;
+		memcpy(listeners->polled, counters, sizeof(counters));
+	}
+	json_begin_object(&json, &body, API_ANSWER_MAX);
+	json_put_integer(&json, "version", listeners->version);
+	json_close_object(&json);
+	api_json_end(call, 200, &body);
 }

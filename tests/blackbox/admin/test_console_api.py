@@ -167,6 +167,17 @@ def test_bell_rings_and_ends_with_the_session(gate, operator, path, token):
     listener.close()
 
 
+def test_version_differs_after_a_change(gate, path, token):
+    # Shows that a page which polls learns of a write, and has no reason to reload while nothing happens.
+    def version():
+        return gate.operator('/api/changes').json()['version']
+
+    before = version()
+    gate.post(path, token)
+    eventually(lambda: version() != before)
+    eventually(lambda: version() == version())
+
+
 def test_bell_does_not_hold_up_the_end(start_gate, upstream):
     # Shows that a page that listens does not keep the gate from stopping.
     gate = start_gate(upstream)
