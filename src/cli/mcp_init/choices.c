@@ -6,6 +6,7 @@
 #include "base/terminal.h"
 #include "cli/command.h"
 #include "cli/mcp_init/profile_offer.h"
+#include "cli/mcp_init/tool_effect.h"
 #include "core/name_words.h"
 #include "mcp/protocol/message.h"
 
@@ -20,21 +21,15 @@ struct offer {
 	size_t suggested; /* these come first */
 };
 
-/* A guess that the user confirms. The first verb decides, as in issue__create or get_post. */
-static bool looks_like_creation(const struct found_tool *tool)
-{
-	const struct words name = words_of_operation(tool->name);
-
-	for (size_t i = 0; i < name.count; i++) {
-		if (name_is_among(name.at[i],
-				  "get list search find read fetch edit update set delete remove"))
-			return false;
-		if (name_is_among(name.at[i], "create add new insert append post send reply submit "
-					      "publish fork invite"))
-			return true;
-	}
-	return false;
-}
+static const char *const headings[EFFECTS] = {
+	[EFFECT_WRITE] = "These tools may write, so a retry could repeat their effect:",
+	[EFFECT_OVERWRITE] = "These seem to overwrite:",
+	[EFFECT_DELETE] = "These seem to delete:",
+	[EFFECT_COMMAND] = "These seem to run a command:",
+	[EFFECT_NAVIGATE] = "These seem to navigate:",
+	[EFFECT_READ] = "These seem to read:",
+	[EFFECT_IDEMPOTENT] = "Their server marks these as safe to repeat:",
+};
 
 static void print_tool(const struct found_tool *tool, size_t number, size_t title_width,
 		       struct editor *editor)
@@ -57,15 +52,26 @@ static void print_tool(const struct found_tool *tool, size_t number, size_t titl
 	buf_fini(&line);
 }
 
-static void add_tools(struct offer *offer, const struct found *found, bool are_suggested)
+static void print_group(struct offer *offer, struct found *found, enum tool_effect effect,
+			size_t title_width)
 {
+	size_t before = offer->count;
+
 	for (const struct found_server *server = found->servers; offer->tools && server;
 	     server = server->next) {
 		for (struct found_tool *tool = server->tools; tool; tool = tool->next) {
-			if (tool->is_offered && looks_like_creation(tool) == are_suggested)
-				offer->tools[offer->count++] = tool;
+			if (!tool->may_write ||
+			    effect != (tool->may_repeat ? tool_effect_guess(tool->name)
+							: EFFECT_IDEMPOTENT))
+				continue;
+			if (offer->count == before)
+				printf("%s%s\n", before ? "" : "\n", headings[effect]);
+			offer->tools[offer->count++] = tool;
+			print_tool(tool, offer->count, title_width, &found->editor);
 		}
 	}
+	if (effect == EFFECT_WRITE)
+		offer->suggested = offer->count;
 }
 
 /* A long list scrolls its first rows away, so this repeats their names. */
@@ -77,7 +83,7 @@ static void print_suggestion(const struct offer *offer, struct arena *mem)
 		names = arena_printf(mem, "%.*s%s\n", STR_ARG(names), offer->tools[i]->title.at);
 	if (offer->suggested)
 		line_print(stdout, "",
-			   arena_printf(mem, "Suggested, as they look like creations: %s.",
+			   arena_printf(mem, "Suggested: %s.",
 					found_names(names, SUGGESTED_SHOWN_MAX, mem)));
 }
 
@@ -90,23 +96,18 @@ static struct offer print_offer(struct found *found)
 	for (const struct found_server *server = found->servers; server; server = server->next) {
 		for (const struct found_tool *tool = server->tools; tool; tool = tool->next) {
 			all++;
-			if (tool->is_offered && line_columns(stdout))
+			if (tool->may_write && line_columns(stdout))
 				width = MAX(width,
 					    MIN(terminal_width(tool->title) + 1, TITLE_WIDTH_MAX));
 		}
 	}
 	offer.tools = arena_alloc(&found->editor.mem, (all + 1) * sizeof(struct found_tool *));
-	add_tools(&offer, found, true);
-	offer.suggested = offer.count;
-	add_tools(&offer, found, false);
-	if (offer.count)
-		puts("\nThese tools may write, and are not marked safe to repeat:");
-	for (size_t i = 0; i < offer.count; i++)
-		print_tool(offer.tools[i], i + 1, width, &found->editor);
+	for (enum tool_effect effect = EFFECT_WRITE; effect < EFFECTS; effect++)
+		print_group(&offer, found, effect, width);
 	print_suggestion(&offer, &found->editor.mem);
 	fflush(stdout);
 	if (!offer.count && !profile_offers_have_choice(found))
-		command_message("found no tool whose retry could repeat a write");
+		command_message("found no tool that may write");
 	return offer;
 }
 
@@ -216,9 +217,9 @@ void tool_choices_print_command(struct found *found, struct str command)
 
 	if (!offer.count)
 		return;
-	printf("\n%s, change --protect to --approve where you\nwant to decide, and run:\n",
-	       offer.suggested ? "Add any other tool that creates"
-			       : "Remove the tools that read or overwrite");
+	printf("\n%s, change --protect to --approve\nwhere you want to decide, and run:\n",
+	       offer.suggested ? "Add any other tool that must not run twice"
+			       : "Keep the tools that must not run twice");
 	printf("  ");
 	terminal_print(stdout, command);
 	for (size_t i = 0; i < count && i < COMMAND_VALUES_MAX; i++) {

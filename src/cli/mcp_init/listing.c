@@ -239,7 +239,7 @@ static void add_tool(struct found_server *server, struct str definition, struct 
 		return;
 	}
 	(*link)->may_write |= (flags & TOOL_WRITES) != 0;
-	(*link)->is_offered |= flags & TOOL_WRITES && flags & TOOL_NOT_IDEMPOTENT;
+	(*link)->may_repeat |= flags & TOOL_WRITES && flags & TOOL_NOT_IDEMPOTENT;
 }
 
 static void finish(struct job *job, struct found *found)

@@ -252,7 +252,7 @@ static bool choose_rule(const struct tool_rule *rules, size_t count,
 		found_note(found, "warning: ", tool->title,
 			   STR(" says that it only reads, but a rule matches it, so a "
 			       "repeated call is refused or replayed"));
-	else if (tool->rule && !tool->is_offered)
+	else if (tool->rule && !tool->may_repeat)
 		found_note(found, "warning: ", tool->title,
 			   STR(" says that it is idempotent, so a retry is harmless; with "
 			       "a rule, a wanted repeat may get an old result and change nothing"));

@@ -11,7 +11,7 @@ struct found_tool {
 	struct str name, definition;
 	struct str title; /* SERVER/TOOL */
 	bool may_write;
-	bool is_offered; /* it may write, and has no idempotentHint */
+	bool may_repeat; /* it may write, and has no idempotentHint */
 	/* What the user chose. */
 	const struct tool_rule *rule; /* that gives its key; NULL: it gets no action */
 	bool needs_approval;

@@ -188,16 +188,16 @@ def test_a_tool_without_a_hold_takes_three_lines(user):
     assert len(user.file.read_text().partition('\nactions:\n')[2].splitlines()) == 2 * 3
 
 
-def test_an_idempotent_tool_is_not_offered_and_its_rule_gets_a_warning(user):
+def test_an_idempotent_tool_is_not_suggested_and_its_rule_gets_a_warning(user):
     user.add(hub=user.server('hub', {'name': 'set_title', 'annotations': {'idempotentHint': True}}))
     offer = user.init(status=1).stdout
-    assert 'set_title' not in offer and 'counterfoil mcp init --hold 0s --yes' in offer
+    assert '--protect hub/set_title' not in offer and 'counterfoil mcp init --hold 0s --yes' in offer
     assert 'warning: hub/set_title says that it is idempotent' in user.init('--approve', 'hub/set_*').stderr
 
 
 def test_names_stay_text_in_the_pasted_command_and_the_file(user):
-    names = ["a'; touch x; '", '$(touch x)', '${HOME}', 'b\u2028  evil: {}', '\x9b2J', 'find by name', 'c[1]', 'é: #',
-             'get', 'Write.', '-d', 'e\\f', '{id}', 'g/h']
+    names = ["a'; touch x; '", '$(touch x)', '${HOME}', 'b\u2028  evil: {}', '\x9b2J', 'pay by name', 'c[1]', 'é: #',
+             'pay', 'Write.', '-d', 'e\\f', '{id}', 'g/h']
     tools = [{'name': name, 'description': '\x1b]0;x\x07\u202e`touch x`'} for name in names]
     user.add(**{'My Server/1': user.server('hub', *tools, 'any*', '\x1b[2J\n')})
     ran = user.init(status=1)
@@ -208,7 +208,7 @@ def test_names_stay_text_in_the_pasted_command_and_the_file(user):
     assert not re.search('[\x00-\x09\x0b-\x1f\x9b\u2028\u202e]', ran.stdout + output)
     assert not (user.project / 'x').exists()
     [server] = user.written()['mcp_servers']
-    assert list(user.actions())[4:] == [f'{server}/{name}'.replace('${', '$${') for name in names]
+    assert list(user.actions())[3:] == [f'{server}/{name}'.replace('${', '$${') for name in names]
     user.run('mcp', 'install', '--yes', '--config', user.file)
     assert f'"--name", "{server}"' in (user.project / '.mcp.json').read_text()
 

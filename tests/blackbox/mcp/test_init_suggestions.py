@@ -1,4 +1,4 @@
-"""mcp init suggests a profile for a server's own requests, and the tools that look like creations."""
+"""mcp init suggests a profile for a server's own requests, and the tools that may write."""
 import pathlib
 import shlex
 import subprocess
@@ -12,6 +12,7 @@ from .user import User
 
 HOST = 'git.example.test'
 ENV = {'GITEA_HOST': f'https://{HOST}'}
+WRITES = ['gitea/write', 'gitea/typed', 'gitea/job']  # that every mock server has
 pytestmark = pytest.mark.every_case
 
 
@@ -25,24 +26,25 @@ def profiles(user: User) -> dict[str, str]:
     return {name: server['profile'] for name, server in user.written()['mcp_servers'].items() if server}
 
 
-def test_enter_takes_the_profile_and_the_creations(user: User) -> None:
+def test_enter_takes_the_profile_and_the_writes(user: User) -> None:
     user.add(gitea=hooked(user, 'one', 'issue__list', 'get_post', 'issue__create', 'sendMail'), hub=user.server('hub'))
     ran = user.answer(['y', '', '', '', 'y'])
     assert profiles(user) == {'gitea': f'gitea={HOST}'} and 'tools/call' not in user.methods('one')
-    assert list(user.actions()) == ['gitea/issue__create', 'gitea/sendMail']
-    for expected in ('hidden marker', 'can be intercepted', '1  gitea/issue__create', '2  gitea/sendMail',
-                     'creations: gitea/issue__create, sendMail.', 'Enter for 1-2'):
+    assert list(user.actions()) == [*WRITES, 'gitea/issue__create', 'gitea/sendMail', 'hub/write', 'hub/typed',
+                                    'hub/job']
+    for expected in ('hidden marker', 'can be intercepted', '4  gitea/issue__create', '5  gitea/sendMail',
+                     'Suggested: gitea/write, typed, job, issue__create, sendMail,', 'Enter for 1-8'):
         assert expected in ran.stdout + ran.stderr
 
 
 @pytest.mark.parametrize('env, answers, profile, tools', [
-    (ENV, ['n', '2'], None, ['gitea/write']),
+    (ENV, ['n', '1'], None, ['gitea/write']),
     (ENV, ['what?', 'y', '0'], f'gitea={HOST}', []),
-    (ENV, ['other.test:3000', ''], 'gitea=other.test:3000', ['gitea/create']),
-    ({}, ['y', 'other.test', ''], 'gitea=other.test', ['gitea/create']),
-    ({}, ['', ''], None, ['gitea/create']),
-    ({'SERVER': 'https://one.test'}, ['', ''], 'gitea=one.test', ['gitea/create']),
-    ({'SERVER': 'https://one.test', 'MIRROR': 'https://two.test'}, ['', ''], None, ['gitea/create'])])
+    (ENV, ['other.test:3000', ''], 'gitea=other.test:3000', [*WRITES, 'gitea/create']),
+    ({}, ['y', 'other.test', ''], 'gitea=other.test', [*WRITES, 'gitea/create']),
+    ({}, ['', ''], None, [*WRITES, 'gitea/create']),
+    ({'SERVER': 'https://one.test'}, ['', ''], 'gitea=one.test', [*WRITES, 'gitea/create']),
+    ({'SERVER': 'https://one.test', 'MIRROR': 'https://two.test'}, ['', ''], None, [*WRITES, 'gitea/create'])])
 def test_other_answers(user: User, env: object, answers: list[str], profile: str | None, tools: list[str]) -> None:
     user.add(gitea=hooked(user, 'one', 'create', env=env))
     user.answer(['y', *answers, '', 'n'])
@@ -79,7 +81,7 @@ def test_the_command_to_paste_has_the_suggestions(user: User) -> None:
     user.add(gitea=hooked(user, 'one', 'create'))
     offer = user.init(status=1).stdout
     user.run(*shlex.split(offer.partition('  counterfoil ')[2].replace('\\\n', '')))
-    assert profiles(user) == {'gitea': f'gitea={HOST}'} and list(user.actions()) == ['gitea/create']
+    assert profiles(user) == {'gitea': f'gitea={HOST}'} and list(user.actions()) == [*WRITES, 'gitea/create']
 
 
 def test_a_file_in_use_is_told_the_setting_once(user: User) -> None:

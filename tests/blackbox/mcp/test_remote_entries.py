@@ -84,7 +84,7 @@ def test_a_terminal_picks_remote_servers_and_only_those_are_converted(user):
     file = user.add(both={'url': URL}, far={'type': 'http', 'url': URL})
     user.add('.cursor/mcp.json', both=user.server('both'))
     before = file.read_text()
-    user.answer(['2', 'y', '1 5', '', 'y'])
+    user.answer(['2', 'y', '1 4', '', 'y'])
     entries = json.loads(file.read_text())['mcpServers']
     assert list(user.actions()) == ['both/write', 'far/write'] and entries['both'] == {'url': URL}
     assert outcome(call(user, entries['far'])) == 'created' and user.methods('far').count('tools/call') == 1

@@ -39,7 +39,7 @@ def show(user, *arguments, answers=(), program=None):
 
 def guide(user, installs, **options):
     return show(user, 'init', answers=[('Which of them', '1'), ('start 4 servers', 'y'), ('Use it?', 'n'),
-                                       ('Use it?', 'n'), ('run twice', '1 2 12'), ('your approval', '7'),
+                                       ('Use it?', 'n'), ('run twice', '4 9 10'), ('your approval', '5'),
                                        ('Install it in', installs)], **options)
 
 

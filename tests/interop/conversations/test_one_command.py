@@ -67,7 +67,7 @@ def set_up(host):
         init.answer(r'The gitlab profile(?s:.*)Use it\?', 'n')
         init.expect('Which must not run twice')
         numbers = {tool: number for number, tool in re.findall(r'(\d+)  (\w+/\w+)', init.screen)}
-        assert 'files/move_file' in numbers and 'files/write_file' not in numbers
+        assert 'files/move_file' in numbers and 'files/read_file' not in numbers
         init.answer('twice', ' '.join(numbers[tool] for tool in (
             'gitlab/create_issue', 'files/move_file', 'token/order', 'oauth/order')))
         init.answer('approval', '')
