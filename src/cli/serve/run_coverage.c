@@ -77,7 +77,12 @@ static bool report_actions(struct run_shared *shared)
 bool run_coverage_report(struct proxy_listener *listener, struct buf *out_brief)
 {
 	const struct link *link = listener->link;
-	bool has_any = link->shared->counters.requests && report_actions(link->shared);
+	/* An interrupted or resumed task leaves steps out, so only a stray write is a sign. */
+	bool is_telling =
+		link->shared->coverage.has_unprotected_write ||
+		(link->shared->report.has_succeeded && link->shared->task_age != TASK_AGE_RESUMED);
+	bool has_any =
+		is_telling && link->shared->counters.requests && report_actions(link->shared);
 	/* Any other run has the hosts of a `serve` that it has found. */
 	bool has_own_hosts = link->attach.hello.config[0] || getenv(ATTACH_DRILL_VARIABLE);
 
@@ -85,7 +90,7 @@ bool run_coverage_report(struct proxy_listener *listener, struct buf *out_brief)
 		const struct host *host = &link->shared->targets[i].host;
 		struct report_item item = {.kind = REPORT_UNMATCHED_HOST, .count = 1};
 
-		if (!is_unmatched(listener, i))
+		if (!is_unmatched(listener, i) || (link->shared->counters.requests && !is_telling))
 			continue;
 		host_write(host, host->port == 80 ? 80 : 443, item.place.host);
 		has_any |= link->shared->counters.requests > 0;

@@ -164,11 +164,7 @@ static void print_item(const char *prefix, const struct report_item *item, const
 		   place->host[0] ? place->host : "Other writes", place->path);
 	report_write_event(item, &line);
 	buf_append_str(&line, STR(". "));
-	if (item->kind == REPORT_UNMATCHED_ACTION && !link->shared->report.has_succeeded &&
-	    line_columns(stderr))
-		buf_printf(&line, "The command failed, perhaps before it made such a write");
-	else
-		report_write_next(item, str_from(link->shared->id), data, &line);
+	report_write_next(item, str_from(link->shared->id), data, &line);
 	if (link->attach.hello.task.id[0] && !report_note(item).len &&
 	    (item->kind == REPORT_UNKNOWN || item->kind == REPORT_IN_FLIGHT))
 		buf_printf(&line, ". To supply its result, use op resolve --response");

@@ -14,7 +14,8 @@ enum { COVERAGE_ROUTES_MAX = 12, COVERAGE_ACTIONS_MAX = 32, COVERAGE_NAME_SIZE =
 
 struct run_coverage {
 	atomic_bool has_nested_run; /* which may have taken the requests to a host */
-	atomic_uint route_count;    /* may exceed the room by one */
+	atomic_bool has_unprotected_write;
+	atomic_uint route_count; /* may exceed the room by one */
 	struct report_place routes[COVERAGE_ROUTES_MAX];
 	char unused_actions[COVERAGE_ACTIONS_MAX][COVERAGE_NAME_SIZE]; /* emptied by a write */
 };

@@ -237,6 +237,7 @@ struct recording *recording_begin(struct worker *worker, const struct recorded_w
 	if (recording->run) {
 		adoption_hold(&recording->run->adoption);
 		recording->run->counters->writes++;
+		recording->run->coverage->has_unprotected_write = true;
 		coverage_add_route(recording->run->coverage, &write->place);
 	}
 	if (write->run && write->payload)

@@ -79,5 +79,7 @@ def test_row_is_masked_escaped_and_cut(run):
 
 
 def test_failed_command_may_not_have_reached_a_write(run):
-    assert 'login: matched nothing. The command failed, perhaps' in run('/pay', *invoices(1), end='exit 3').text
+    """Only a write that no action covers is then a sign of a wrong route."""
+    assert 'matched nothing' not in run('/pay', *invoices(1), end='exit 3').text
+    assert 'matched nothing' in run('/other', *invoices(1), end='exit 3').text
     assert 'it was not protected' in run('/pay', *invoices(1)).text
