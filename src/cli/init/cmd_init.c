@@ -265,13 +265,12 @@ static void print_result(const struct init_writes *all, const char *folder, stru
 }
 
 /* The output may go to a log, so a command that holds a credential is not repeated. */
-static void print_drill(const struct init_writes *all, const char *cases, char *const *command)
+static void print_command(const struct init_writes *all, char *const *command)
 {
 	bool is_shown = true;
 
 	for (char *const *word = command; *word; word++)
 		is_shown &= strlen(*word) < PATH_MAX && !init_token_is_in(all, str_from(*word));
-	printf("  counterfoil drill --config %s %s--", SHELL_WORD(all->file), cases);
 	for (char *const *word = command; is_shown && *word; word++)
 		printf(" %s", SHELL_WORD(*word));
 	puts(is_shown ? "" : " COMMAND   # yours is not shown: it may hold a secret, or is long");
@@ -298,14 +297,28 @@ static void print_drills(const struct init_writes *all, struct str file, char *c
 	is_brief = has_probe && all->notes.is_collecting;
 	printf("Next, in a test environment%s:\n",
 	       is_brief ? " (the skipped cases test the probe, with a --reset)" : "");
-	print_drill(all,
-		    has_probe ? "--skip lost-response --skip error-before --skip error-after " : "",
-		    command);
+	printf("  counterfoil drill --config %s %s--", SHELL_WORD(all->file),
+	       has_probe ? "--skip lost-response --skip error-before --skip error-after " : "");
+	print_command(all, command);
 	if (!is_brief)
 		puts(has_probe ? "The skipped cases test the probe, and need a --reset "
 				 "(docs/reference/run.md)."
 			       : "If a second run would make other writes, add --reset to restore "
 				 "the test data.");
+}
+
+/* A drill's script heeds no refusal, so it says little about a model. */
+static void print_next(const struct init_writes *all, struct str file, char *const *command)
+{
+	if (!str_contains(file, STR(", confirm: true"))) {
+		print_drills(all, file, command);
+		return;
+	}
+	printf("Next, name each job, and use that name again if it restarts:\n  counterfoil run ");
+	if (strcmp(all->file, LOCAL_FILE) != 0)
+		printf("--config %s ", SHELL_WORD(all->file));
+	printf("--task JOB --");
+	print_command(all, command);
 }
 
 static struct str name_data(const struct init_writes *all, struct arena *mem)
@@ -343,7 +356,7 @@ static int discover(const struct command_call *call, const char *file, const cha
 	if (!call->options[OPTION_PROTECT] && !choices.all.may_ask) {
 		command_message("without a terminal, init needs --protect; nothing was run");
 		fputs("Name each write that must not repeat, as in --protect 'POST /PATH by "
-		      "FIELD'.\n",
+		      "FIELD'.\nIf a model makes the writes, use --protect 'POST /PATH confirm'.\n",
 		      stderr);
 		return EXIT_USAGE;
 	}
@@ -377,7 +390,7 @@ static int discover(const struct command_call *call, const char *file, const cha
 		print_result(&choices.all, folder, mem);
 		fflush(stdout);
 		command_message_lines(choices.offers);
-		print_drills(&choices.all, buf_str(&text), call->program);
+		print_next(&choices.all, buf_str(&text), call->program);
 	} else if (choices.all.notes.is_collecting) {
 		init_screen_print(&choices.all);
 	}
@@ -425,17 +438,20 @@ const struct command command_init = {
 		"route, operation or tool. It sees the given hosts, and the MCP servers that the\n"
 		"command starts through counterfoil mcp. On a terminal, it asks for what the\n"
 		"options leave open. A script must give --protect.\n\n"
+		"  counterfoil init --host api.test.example -- ./agent\n"
 		"  counterfoil init --host api.test.example \\\n"
 		"    --protect 'POST /v1/payments by invoice_id' \\\n"
 		"    --search 'GET /v1/payments?invoice_id={invoice_id}' -- ./agent\n\n"
 		"A RULE is 'PATTERN [by FIELD,...] [per task] [for DURATION]', and needs by or\n"
 		"per task. These form the business key. For a write without an ID, it is\n"
-		"'PATTERN per content [for DURATION] [hold DURATION]'. Those parts can come in\n"
-		"any order. A PATTERN is a route such as 'POST /orders/*/refunds', tool:NAME for\n"
-		"an MCP tool, or op:NAME for a GraphQL, AWS or JSON-RPC operation.\n\n"
-		"A write with an unknown outcome waits for an operator. With --search and\n"
-		"--finish, the gateway makes it once instead. With hold, a retry after that time\n"
-		"is sent, and may repeat it.\n\n"
+		"'PATTERN per content [for DURATION] [hold DURATION]', or 'PATTERN confirm' if a\n"
+		"model reads its errors. Those parts can come in any order. A PATTERN is a route\n"
+		"such as 'POST /orders/*/refunds', tool:NAME for an MCP tool, or op:NAME for a\n"
+		"GraphQL, AWS or JSON-RPC operation.\n\n"
+		"It sends GET requests to find each write's list. A write with an unknown outcome\n"
+		"that no list shows waits for an operator, or with confirm for the model. With\n"
+		"--search and --finish, the gateway makes it once instead. With hold, a retry\n"
+		"after that time is sent, and may repeat it.\n\n"
 		"The file has no credential and no value of a field. An existing file is never\n"
 		"overwritten. Test the result with counterfoil drill.\n\n"
 		"Exit status: 0 the file was written, 1 the command failed or does not fit the\n"

@@ -1,6 +1,7 @@
 /* Groups the writes, and checks each business key against them (see init_choices.h). */
 #include "cli/init/init_choices.h"
 
+#include "base/line_wrap.h"
 #include "base/shell_word.h"
 #include "base/terminal.h"
 #include "core/text.h"
@@ -10,7 +11,11 @@
 
 #define WHICH_KIND                                                                                 \
 	"Must it happen only (o)nce, is a repeat (h)armless, does it only (r)ead,\n  or (s)kip "   \
-	"it? "
+	"it?"
+#define WHICH_FOR_MODEL "(p)rotect, protect (b)y an ID, repeat is (h)armless, only (r)eads, (s)kip?"
+#define MODEL_DECIDES                                                                              \
+	"after an error, the model decides whether to repeat a write. Protect a payment `by` its " \
+	"ID instead"
 
 enum { ROUTE_MAX = 64 * 1024 };
 
@@ -229,7 +234,7 @@ static void warn_of_repeat(const struct init_write *write)
 			  "warning: two requests were identical. The file will not send the "
 			  "second, so remove `for` if both were intended",
 			  STR(""));
-	else if (write->request->kind == TRACED_TOOL)
+	else if (write->request->kind == TRACED_TOOL && !write->rule.confirms)
 		init_note(write,
 			  "warning: two calls were identical. The file refuses the second once, so "
 			  "the command must then call again",
@@ -299,6 +304,27 @@ static bool ask_key(const struct init_choices *choices, struct init_write *write
 	return false;
 }
 
+/* It also takes over the later writes that the wider route covers. */
+static void widen(struct init_choices *choices, struct init_write *write, struct str glob)
+{
+	write->route = apply_glob(write->route, glob, choices->mem);
+	for (struct init_write *other = write + 1; other < choices->all.writes + choices->all.count;
+	     other++) {
+		struct init_write widened = *other;
+
+		widened.route = apply_glob(other->route, glob, choices->mem);
+		if ((other->choice && !(other->rule.confirms && write->rule.confirms)) ||
+		    !covers(write, &widened, choices->mem))
+			continue;
+		for (size_t i = 0; i < trace_count(choices->all.trace); i++)
+			choices->write_of[i] =
+				choices->write_of[i] == other ? write : choices->write_of[i];
+		write->count += other->count;
+		write->largest_body = MAX(write->largest_body, other->largest_body);
+		other->count = 0;
+	}
+}
+
 /* Only the user knows that "north" in /shops/north/orders is a value. */
 static bool ask_names(struct init_choices *choices, struct init_write *write)
 {
@@ -310,20 +336,7 @@ static bool ask_names(struct init_choices *choices, struct init_write *write)
 		      "  (Enter for none)",
 		      line))
 		return false;
-	write->route = apply_glob(write->route, str_trim(str_from(line)), choices->mem);
-	for (struct init_write *other = write + 1; other < choices->all.writes + choices->all.count;
-	     other++) {
-		struct init_write widened = *other;
-
-		widened.route = apply_glob(other->route, str_trim(str_from(line)), choices->mem);
-		if (other->choice || !covers(write, &widened, choices->mem))
-			continue;
-		for (size_t i = 0; i < trace_count(choices->all.trace); i++)
-			choices->write_of[i] =
-				choices->write_of[i] == other ? write : choices->write_of[i];
-		write->count += other->count;
-		other->count = 0;
-	}
+	widen(choices, write, str_trim(str_from(line)));
 	return true;
 }
 
@@ -340,32 +353,93 @@ static bool is_once_by_default(const struct traced_request *request)
 	return request->action.len && request->has_probe && !request->has_client_key;
 }
 
+/* It has no default: a program would spend its refusal on a retry, and a model would give up. */
+static bool ask_writer(struct init_choices *choices)
+{
+	char line[INIT_LINE_SIZE];
+
+	fputc('\n', stderr);
+	while (!choices->writer) {
+		if (!init_ask("Does a model choose these writes, and read their errors? (y/n)",
+			      line))
+			return false;
+		if (ascii_lower(line[0]) == 'n')
+			choices->writer = WRITER_PROGRAM;
+		else if (ascii_lower(line[0]) == 'y')
+			choices->writer = WRITER_MODEL;
+	}
+	if (choices->writer == WRITER_MODEL)
+		line_print(stderr, "  ", STR("Note: " MODEL_DECIDES "."));
+	return true;
+}
+
+/* What Enter means; or empty. A PUT or PATCH may create something, such as a note. */
+static const char *usual_choice(const struct init_choices *choices, const struct init_write *write)
+{
+	if (choices->writer != WRITER_MODEL)
+		return is_once_by_default(write->request) ? "once, per content" : "";
+	if (init_token_signs_in(&choices->all, write->request))
+		return "r";
+	return str_equal(write->request->method, STR("DELETE")) ? "s" : "p";
+}
+
 static bool ask_choice(struct init_choices *choices, struct init_write *write)
 {
-	static const char *const words[] = {[MARKED_NOTHING] = "skip",
-					    [MARKED_NAMED] = "once",
-					    [MARKED_IDEMPOTENT] = "harmless",
-					    [MARKED_READ] = "read"};
-	size_t count = sizeof(words) / sizeof(words[0]), i = count;
-	bool is_once = is_once_by_default(write->request);
+	static const struct {
+		const char *word;
+		enum marking choice;
+	} answers[] = {{"once", MARKED_NAMED},
+		       {"by", MARKED_NAMED},
+		       {"harmless", MARKED_IDEMPOTENT},
+		       {"reads", MARKED_READ},
+		       {"skip", MARKED_NOTHING}};
+	bool is_model = choices->writer == WRITER_MODEL;
+	const char *usual = usual_choice(choices, write),
+		   *which = is_model ? WHICH_FOR_MODEL : WHICH_KIND;
 	char line[INIT_LINE_SIZE];
 
 	init_print_heading(write);
-	while (i == count) {
-		if (!init_ask(is_once ? WHICH_KIND "[once, per content]" : WHICH_KIND "[s]", line))
-			return false;
-		if (is_once && !str_trim(str_from(line)).len) {
+	while (init_ask(*usual ? arena_printf(choices->mem, "%s [%s]", which, usual).at : which,
+			line)) {
+		struct str text = str_trim(str_from(line));
+
+		text = text.len ? text : str_from(usual);
+		if (str_equal(text, STR("once, per content")))
+			text = STR("per content");
+		else if (is_model && str_starts_with_nocase(STR("protect"), text))
+			text = STR("confirm");
+		if (init_rule_starts_with_keyword(text)) {
+			const char *wrong = read_typed_key(choices, write, text);
+
 			write->choice = MARKED_NAMED;
-			return !read_typed_key(choices, write, STR("per content"));
+			if (wrong)
+				command_message("%s", wrong);
+			return ((!wrong && check_key(choices, write)) || ask_key(choices, write)) &&
+			       (write->rule.confirms || ask_names(choices, write));
 		}
-		i = 0;
-		while (i < count &&
-		       !str_starts_with_nocase(str_from(words[i]), str_trim(str_from(line))))
-			i++;
+		for (size_t i = 0; text.len && i < sizeof(answers) / sizeof(answers[0]); i++) {
+			if (!str_starts_with_nocase(str_from(answers[i].word), text))
+				continue;
+			write->choice = answers[i].choice;
+			return !write->choice ||
+			       (ask_names(choices, write) &&
+				(write->choice != MARKED_NAMED || ask_key(choices, write)));
+		}
 	}
-	write->choice = (enum marking)i;
-	return !write->choice || (ask_names(choices, write) &&
-				  (write->choice != MARKED_NAMED || ask_key(choices, write)));
+	return false;
+}
+
+/* A wider route only shows a model more of its writes, so here its names can be guessed. */
+static void complete_for_model(struct init_choices *choices, struct init_write *write)
+{
+	const struct traced_request *request = write->request;
+
+	if (request->kind == TRACED_HTTP && !request->action.len)
+		widen(choices, write,
+		      str_after(shape_guess_names(write->route, request->response, choices->mem),
+				STR(" ")));
+	if (request->key) /* its profile resends it safely */
+		write->rule.hold = STR("");
 }
 
 /* A memo is what tells two writes without an ID apart. */
@@ -404,11 +478,10 @@ static void report_undeclared(const struct init_choices *choices, const struct i
 			  arena_printf(choices->mem, "--protect %s", SHELL_WORD(rule)));
 }
 
-bool init_choices_complete(struct init_choices *choices)
+/* False if a rule to protect is among them. */
+static bool report_unmatched(const struct init_choices *choices)
 {
-	bool is_complete = true, may_ask = choices->all.may_ask, has_asked = false;
-	bool is_collecting = choices->all.notes.is_collecting;
-	char line[INIT_LINE_SIZE];
+	bool is_complete = true;
 
 	for (size_t i = 0; i < choices->answer_count; i++) {
 		const struct init_answer *answer = &choices->answers[i];
@@ -417,9 +490,19 @@ bool init_choices_complete(struct init_choices *choices)
 			continue;
 		command_message("'%s' matches none of these writes; write * for an ID in a path",
 				answer->rule.named.text.at);
-		if (answer->marking == MARKED_NAMED && !may_ask)
+		if (answer->marking == MARKED_NAMED)
 			is_complete = false;
 	}
+	return is_complete;
+}
+
+bool init_choices_complete(struct init_choices *choices)
+{
+	bool may_ask = choices->all.may_ask, is_complete = report_unmatched(choices) || may_ask;
+	bool is_collecting = choices->all.notes.is_collecting, has_asked = false,
+	     has_warned = false;
+	char line[INIT_LINE_SIZE];
+
 	for (size_t i = 0; i < choices->all.count; i++) {
 		struct init_write *write = &choices->all.writes[i];
 		bool is_open = !write->choice && write->request->marking != MARKED_IDEMPOTENT;
@@ -428,8 +511,14 @@ bool init_choices_complete(struct init_choices *choices)
 			continue;
 		if (!check_key(choices, write) && !(may_ask && ask_key(choices, write)))
 			is_complete = may_ask = false;
-		if (is_open && may_ask && !ask_choice(choices, write))
+		if (is_open && may_ask &&
+		    !((choices->writer || ask_writer(choices)) && ask_choice(choices, write)))
 			is_complete = may_ask = false;
+		if (write->rule.confirms)
+			complete_for_model(choices, write);
+		if (write->rule.confirms && !choices->writer && !has_warned)
+			command_message(MODEL_DECIDES);
+		has_warned |= write->rule.confirms;
 		list_accepted(choices, write, false);
 		if (!write->accepted_count) /* beside a 2xx, a redirect may lead to a sign-in */
 			list_accepted(choices, write, true);
@@ -442,7 +531,7 @@ bool init_choices_complete(struct init_choices *choices)
 			init_note(write, "it keeps the rules of its profile", STR(""));
 			write->choice = MARKED_NOTHING;
 		}
-		if (is_open && !write->choice)
+		if (is_open && !write->choice && !(may_ask && choices->writer == WRITER_MODEL))
 			report_undeclared(choices, write);
 		init_fields_check(choices, write);
 	}
@@ -451,8 +540,13 @@ bool init_choices_complete(struct init_choices *choices)
 	choices->all.notes.is_collecting &= !has_asked; /* the next answer depends on this advice */
 	init_token_advise(&choices->all);
 	choices->all.notes.is_collecting = is_collecting;
-	if (has_asked && !choices->all.is_same_user &&
-	    init_ask("\nIs every run the same user, even with a renewed token? [y/N]", line))
+	if (!has_asked || choices->all.is_same_user)
+		return is_complete;
+	fputs(choices->writer == WRITER_MODEL
+		      ? "\nAfter a restart, the model is shown only its own user's writes.\n"
+		      : "\n",
+	      stderr);
+	if (init_ask("Is every run the same user, even with a renewed token? [y/N]", line))
 		choices->all.is_same_user = ascii_lower(line[0]) == 'y';
 	return is_complete;
 }

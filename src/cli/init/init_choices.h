@@ -15,6 +15,7 @@ struct init_choices {
 	} answers[COMMAND_VALUES_MAX];
 	size_t answer_count;
 	bool has_hosts, has_profiles;
+	enum { WRITER_UNKNOWN, WRITER_MODEL, WRITER_PROGRAM } writer; /* as the user answered */
 	struct str offers; /* a line for each profile that it could not ask about */
 
 	struct init_writes all;

@@ -296,7 +296,7 @@ static void write_action(struct draft *draft, const struct entry *entry)
 		buf_printf(draft->out, "    natural: true   # a repeat is harmless\n");
 		return;
 	}
-	if (!request->action.len && shape_may_have_name(write->route))
+	if (!request->action.len && !write->rule.confirms && shape_may_have_name(write->route))
 		buf_printf(draft->out,
 			   "    # If a name in this path varies, write {name} for it.\n");
 	if (write->accepted_count && write->accepted[0]->status >= 300)
@@ -359,6 +359,7 @@ bool init_file_write(struct init_writes *all, struct arena *mem, struct buf *out
 	buf_printf(out, HEAD);
 	init_file_write_head(all->data, out);
 	write_tokens(&draft);
+	init_token_write_headers(all, mem, out);
 	for (const struct entry *entry = draft.entries; entry < draft.end; entry++) {
 		if (entry->first != entry || entry->write->request->is_local)
 			continue;

@@ -83,6 +83,10 @@ void init_outcome_write_rejections(struct str tool, struct buf *out);
 
 /* init_token.c: advises --same-user for each declared write whose credential was fetched. */
 void init_token_advise(const struct init_writes *all);
+/* Whether its response has a credential that a later request sends. */
+bool init_token_signs_in(const struct init_writes *all, const struct traced_request *request);
+/* Appends `accounts`, if a write of a model or of one user has a credential in its own header. */
+void init_token_write_headers(const struct init_writes *all, struct arena *mem, struct buf *out);
 /* Whether the text has a value of a write's headers that may be secret. */
 bool init_token_is_in(const struct init_writes *all, struct str text);
 

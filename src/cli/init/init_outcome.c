@@ -264,6 +264,28 @@ static struct str test_of_head(const struct traced_request *request, struct aren
 	return STR("");
 }
 
+/*
+ * A model varies its requests, so a PUT that updated may next create. No error page has 201 or 204,
+ * but an API with a verdict in its body must still be judged by that.
+ */
+static void write_other_successes(struct str member, size_t start, struct arena *mem,
+				  struct buf *out)
+{
+	bool is_verdict = str_contains(member, STR(", in: ")) ||
+			  str_ends_with(member, STR("/ok")) ||
+			  str_ends_with(member, STR("/success"));
+	const struct str items[] = {
+		member.len ? arena_printf(mem, "{status: 200, at: %s}", member.at) : STR(""),
+		is_verdict ? arena_printf(mem, "{status: 201, at: %s}", member.at)
+			   : STR("{status: 201}"),
+		STR("{status: 204}")};
+
+	for (size_t i = 0; i < sizeof(items) / sizeof(items[0]); i++) {
+		if (items[i].len && !str_contains(str_from_index(buf_str(out), start), items[i]))
+			buf_printf(out, ", %s", items[i].at);
+	}
+}
+
 static void write_success(const struct init_write *write, struct str member, struct arena *mem,
 			  struct buf *out)
 {
@@ -281,6 +303,8 @@ static void write_success(const struct init_write *write, struct str member, str
 		if (!str_contains(str_from_index(buf_str(out), start), item))
 			buf_printf(out, "%s%s", i ? ", " : "    succeeded_when: [", item.at);
 	}
+	if (write->rule.confirms)
+		write_other_successes(member, start, mem, out);
 	buf_printf(out, "]   # any other response below 400 is unknown\n");
 	if (is_weak)
 		init_note(write,

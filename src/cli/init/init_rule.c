@@ -6,6 +6,7 @@
 #include "config/settings/values.h"
 #include "core/text.h"
 #include "drill/command/snippet.h"
+#include "drill/search/search.h"
 
 #include <stdlib.h>
 
@@ -20,12 +21,20 @@ static struct str take_duration(struct str *text)
 	return duration;
 }
 
-enum clause { CLAUSE_PATTERN, CLAUSE_BY, CLAUSE_PER, CLAUSE_FOR, CLAUSE_HOLD, CLAUSES };
+enum clause {
+	CLAUSE_PATTERN,
+	CLAUSE_BY,
+	CLAUSE_PER,
+	CLAUSE_FOR,
+	CLAUSE_HOLD,
+	CLAUSE_CONFIRM,
+	CLAUSES
+};
 
 /* CLAUSE_PATTERN for any other word. */
 static enum clause clause_of(struct str word)
 {
-	static const char *const keywords[CLAUSES] = {"", "by", "per", "for", "hold"};
+	static const char *const keywords[CLAUSES] = {"", "by", "per", "for", "hold", "confirm"};
 
 	for (enum clause clause = CLAUSE_BY; clause < CLAUSES; clause++) {
 		if (str_equal(word, str_from(keywords[clause])))
@@ -37,8 +46,9 @@ static enum clause clause_of(struct str word)
 bool init_rule_starts_with_keyword(struct str text)
 {
 	size_t len = str_find(text, ' ');
+	enum clause first = clause_of(str_cut(text, len));
 
-	return len < text.len && clause_of(str_cut(text, len)) != CLAUSE_PATTERN;
+	return first == CLAUSE_CONFIRM || (first && len < text.len);
 }
 
 /* Each text follows its keyword; `at` is NULL if the rule lacks that. NULL, or what is wrong. */
@@ -55,7 +65,7 @@ static const char *split_clauses(struct str text, struct str out[CLAUSES])
 
 		next = is_field ? CLAUSE_PATTERN : clause_of(word);
 		if (next && out[next].at)
-			return "give each of `by`, `per`, `for` and `hold` only once";
+			return "give each of `by`, `per`, `for`, `hold` and `confirm` only once";
 		if (next) {
 			current = next;
 			out[current] = STR("");
@@ -64,6 +74,8 @@ static const char *split_clauses(struct str text, struct str out[CLAUSES])
 			clause->len = (size_t)(word.at + word.len - clause->at);
 		}
 	}
+	if (out[CLAUSE_CONFIRM].at && !out[CLAUSE_PER].at)
+		out[CLAUSE_PER] = STR("content");
 	return NULL;
 }
 
@@ -72,6 +84,10 @@ static const char *check_clauses(const struct str clauses[CLAUSES])
 	struct str per = clauses[CLAUSE_PER];
 	bool is_per_content = str_equal(per, STR("content"));
 
+	if (clauses[CLAUSE_CONFIRM].len)
+		return "`confirm` takes no value";
+	if (clauses[CLAUSE_CONFIRM].at && (!is_per_content || clauses[CLAUSE_BY].at))
+		return "`confirm` is for a write without an ID; use it without `by` and `per task`";
 	if (clauses[CLAUSE_HOLD].at && !is_per_content)
 		return "`hold` needs `per content`";
 	if (clauses[CLAUSE_HOLD].at && !value_duration(clauses[CLAUSE_HOLD], &(int64_t){0}))
@@ -82,9 +98,9 @@ static const char *check_clauses(const struct str clauses[CLAUSES])
 		return "`per content` already covers every field and any task; use it without `by` "
 		       "and `per task`";
 	if (per.at ? !is_per_content && !str_equal(per, STR("task")) : !clauses[CLAUSE_BY].at)
-		return "it needs `by`, `per task` or `per content`; write PATTERN [by FIELD,...] "
-		       "[per task] [for DURATION], or PATTERN per content [for DURATION] "
-		       "[hold DURATION]";
+		return "it needs `by`, `per task`, `per content` or `confirm`; write PATTERN "
+		       "[by FIELD,...] [per task] [for DURATION], PATTERN per content "
+		       "[for DURATION] [hold DURATION], or for a model PATTERN confirm";
 	return NULL;
 }
 
@@ -124,7 +140,8 @@ static const char *read_protect(struct init_rule *rule, struct str text, struct 
 	rule->named.unique.is_per_task = str_equal(clauses[CLAUSE_PER], STR("task"));
 	rule->named.unique.is_per_content = str_equal(clauses[CLAUSE_PER], STR("content"));
 	rule->duration = clauses[CLAUSE_FOR];
-	rule->hold = clauses[CLAUSE_HOLD];
+	rule->confirms = clauses[CLAUSE_CONFIRM].at != NULL;
+	rule->hold = rule->confirms && !clauses[CLAUSE_HOLD].at ? STR("0s") : clauses[CLAUSE_HOLD];
 	rule->glob = str_trim(str_after(clauses[CLAUSE_PATTERN], STR(" ")));
 	return wrong;
 }
@@ -156,6 +173,8 @@ static const char *read_downstream_key(struct init_rule *rule, struct str text, 
 
 	if (rule->downstream_key.len)
 		return "this write already has one; keep one of them";
+	if (rule->confirms) /* a resend is safe, and needs no decision */
+		rule->hold = STR("");
 	if (field.len)
 		rule->key_pointer = snippet_scalar(payload_pointer(field, mem), mem);
 	text = snippet_scalar(field.len ? field : text, mem);
@@ -217,9 +236,16 @@ static const char *read_search(struct init_rule *rule, struct str text, bool is_
 		return is_tool(rule)
 			       ? "search for a tool's write with tool:NAME JSON, or with a command"
 			       : "search for this write with GET PATH, POST PATH JSON or a command";
+	if (is_command && rule->confirms)
+		return "with `confirm`, give --search a request that lists these writes";
 	if (is_command && rule->search.marker.len)
 		return "--marker works only with --search; write a program's marker by hand";
-	return init_search_read(text, is_command, mem, &rule->search);
+	rule->search.is_command = is_command;
+	return search_read(text,
+			   is_command				       ? SEARCH_COMMAND
+			   : rule->search.marker.len || rule->confirms ? SEARCH_SCAN
+								       : SEARCH_BY_KEY,
+			   mem, &rule->search.settings);
 }
 
 /* The caller frees *out_settings. */
@@ -325,6 +351,21 @@ const char *init_rule_read(struct init_rule *rule, enum init_part part, struct s
 	return wrong;
 }
 
+static void write_per_content(const struct init_rule *rule, struct str duration, struct buf *out)
+{
+	buf_printf(out, "per: content%s", rule->confirms ? ", confirm: true" : "");
+	if (rule->duration.len)
+		buf_printf(out, ", for: %.*s", STR_ARG(duration));
+	if (rule->hold.len)
+		buf_printf(out, ", hold: %.*s", STR_ARG(rule->hold));
+	buf_printf(out, "}   # %s\n",
+		   rule->confirms   ? "the model decides whether to repeat it"
+		   : rule->hold.len ? "if the outcome is unknown, a retry after this wait is sent, "
+				      "and may write twice"
+		   : rule->duration.len ? "also replays an intended repeat"
+					: "a repeat after a delivered result is a new write");
+}
+
 /* In a profile's route, only a pointer keeps a field apart from a parameter of its name. */
 void init_rule_write(const struct init_rule *rule, struct str parameters, struct arena *mem,
 		     struct buf *out)
@@ -350,19 +391,8 @@ void init_rule_write(const struct init_rule *rule, struct str parameters, struct
 		buf_printf(out, "by: [%.*s], ", (int)(by.len - strlen(", ")), by.at);
 	if (!key->is_per_content)
 		buf_printf(out, "for: %.*s}\n", STR_ARG(duration));
-	else if (rule->hold.len)
-		buf_printf(out,
-			   "per: content, %s%.*s%shold: %.*s}   # if the outcome is unknown, a "
-			   "retry after this wait is sent, and may write twice\n",
-			   rule->duration.len ? "for: " : "",
-			   STR_ARG(rule->duration.len ? duration : STR("")),
-			   rule->duration.len ? ", " : "", STR_ARG(rule->hold));
-	else if (rule->duration.len)
-		buf_printf(out, "per: content, for: %.*s}   # also replays an intended repeat\n",
-			   STR_ARG(duration));
 	else
-		buf_printf(out,
-			   "per: content}   # a repeat after a delivered result is a new write\n");
+		write_per_content(rule, duration, out);
 	if (rule->may_differ.len)
 		buf_printf(out, "    may_differ: [%s]\n", rule->may_differ.at);
 	if (rule->downstream_key.len)
@@ -385,9 +415,14 @@ bool init_rule_ask(struct init_rule *rule, enum init_part part, struct arena *me
 				"JSON or\n  "
 				"command:PROGRAM, with {FIELD} for a value. (Enter for none)",
 	};
+	const char *question = questions[part];
 	char line[INIT_LINE_SIZE];
 
-	while (init_ask(questions[part], line) && str_trim(str_from(line)).len) {
+	if (part == INIT_SEARCH && rule->confirms)
+		question = is_tool(rule)
+				   ? "Which tool lists it? Type tool:NAME JSON. (Enter for none)"
+				   : "Which request lists it? Type GET PATH. (Enter for none)";
+	while (init_ask(question, line) && str_trim(str_from(line)).len) {
 		struct str text = str_trim(str_from(line));
 		const char *wrong =
 			part == INIT_SEARCH && str_starts_with(text, STR("command:"))

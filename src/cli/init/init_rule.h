@@ -17,6 +17,7 @@ struct init_rule {
 	struct str differing;	/* the names of both lists as given, each followed by a comma */
 	struct str key_pointer; /* of a downstream_key in the body, as YAML; or empty */
 	struct init_search search;
+	bool confirms;	  /* a model reads the errors */
 	const char *file; /* set it before a command is read, which is looked for beside it */
 };
 
@@ -38,12 +39,13 @@ enum init_part {
 const char *init_rule_read(struct init_rule *rule, enum init_part part, struct str text,
 			   struct arena *mem);
 
-/* Whether the text starts with `by`, `per`, `for` or `hold`, and goes on. */
+/* Whether the text is `confirm`, or starts with a keyword such as `by` and goes on. */
 bool init_rule_starts_with_keyword(struct str text);
 
 static inline bool init_rule_has_recovery(const struct init_rule *rule)
 {
-	return rule->search.settings.len || rule->downstream_key.len || rule->hold.len;
+	return rule->search.settings.len || rule->downstream_key.len || rule->hold.len ||
+	       rule->confirms;
 }
 
 /* Appends the lines of an action, except its probe and `finish`. `by` starts with `parameters`, as

@@ -113,6 +113,7 @@ static const char *recovery_of(const struct init_write *write)
 		return write->recovery;
 	return request->has_probe				? "probe"
 	       : request->key || write->rule.downstream_key.len ? "resend"
+	       : write->rule.confirms				? "model"
 	       : write->rule.hold.len				? "hold"
 								: "operator";
 }

@@ -55,15 +55,6 @@ struct attempt {
 	bool has_absent, has_leftovers;
 };
 
-const char *init_search_read(struct str text, bool is_command, struct arena *mem,
-			     struct init_search *out)
-{
-	enum search_kind kind = out->marker.len ? SEARCH_SCAN : SEARCH_BY_KEY;
-
-	out->is_command = is_command;
-	return search_read(text, is_command ? SEARCH_COMMAND : kind, mem, &out->settings);
-}
-
 static bool is_scan(const struct attempt *it)
 {
 	return it->search->marker.len > 0;

@@ -14,14 +14,6 @@ struct init_search {
 
 enum search_proof { SEARCH_PROVED_NOTHING, SEARCH_PROVED_FOUND, SEARCH_PROVED_BOTH };
 
-/*
- * Reads `GET PATH`, `POST PATH JSON` or `tool:NAME JSON`, or else a command line, whose words are
- * split and unquoted as in a shell. Returns NULL, or a phrase that says what is wrong and how to
- * fix it. Results live in `mem`. Set out->marker first.
- */
-const char *init_search_read(struct str text, bool is_command, struct arena *mem,
-			     struct init_search *out);
-
 struct init_write;
 struct searched_writes {
 	const struct trace *trace;

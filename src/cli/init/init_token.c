@@ -5,6 +5,9 @@
  * It leads only to advice, because same_user also accepts another user's opaque token.
  */
 #include "cli/init/init_file.h"
+#include "core/name.h"
+#include "core/redact/sign_in_name.h"
+#include "core/text.h"
 #include "gate/caller/header_roles.h"
 #include "gate/caller/sender.h"
 #include "mcp/protocol/headers.h"
@@ -28,11 +31,19 @@ struct sent_values {
 	size_t count;
 };
 
+static bool is_own_header(struct header_name name)
+{
+	return name.kind == HEADER_PLAIN && str_is_word(name.text, "-_") &&
+	       !str_equal_nocase(name.text, STR("Authorization")) &&
+	       name_is_credential(name.text) && !name_is_csrf_token(name.text);
+}
+
 static void add_value(struct sent_values *values, struct header_name name, struct str text,
 		      size_t len_min)
 {
 	static const struct settings defaults;
-	struct sent_value value = {name, .is_credential = sender_is_credential(&defaults, name)};
+	struct sent_value value = {name, .is_credential = sender_is_credential(&defaults, name) ||
+							  is_own_header(name)};
 
 	while (text.len) {
 		size_t len = str_span(text, UNRESERVED);
@@ -71,7 +82,8 @@ static void list_values(struct str headers, struct sent_values *out)
 			   !str_equal_nocase(field.name, STR("Content-Type")) &&
 			   !str_equal_nocase(field.name, STR("Idempotency-Key")) &&
 			   !str_equal_nocase(field.name, STR(MCP_HEADER_SESSION))) {
-			add_value(out, name, rest, OTHER_HEADER_MIN);
+			add_value(out, name, rest,
+				  is_own_header(name) ? SECRET_MIN : OTHER_HEADER_MIN);
 		}
 	}
 }
@@ -139,6 +151,45 @@ void init_token_advise(const struct init_writes *all)
 		    !advise(all, write, true))
 			advise(all, write, false);
 	}
+}
+
+/* Any response may set a cookie, even that of a write. */
+bool init_token_signs_in(const struct init_writes *all, const struct traced_request *request)
+{
+	struct sent_values values;
+
+	for (size_t i = 0; i < all->count; i++) {
+		list_values(all->writes[i].request->headers, &values);
+		for (const struct sent_value *it = values.items; it < values.items + values.count;
+		     it++) {
+			if (it->is_credential && find_issuer(all->trace, it->word) == request &&
+			    (it->name.kind != HEADER_COOKIE || sign_in_is_path(request->path)))
+				return true;
+		}
+	}
+	return false;
+}
+
+void init_token_write_headers(const struct init_writes *all, struct arena *mem, struct buf *out)
+{
+	struct sent_values values;
+	struct str names = STR("");
+
+	for (const struct init_write *write = all->writes; write < all->writes + all->count;
+	     write++) {
+		list_values(write->request->headers, &values);
+		for (const struct sent_value *it = values.items; it < values.items + values.count;
+		     it++) {
+			struct str line = arena_printf(mem, "    - %.*s\n", STR_ARG(it->name.text));
+
+			if (is_own_header(it->name) && !write->request->profile.len &&
+			    (write->rule.confirms || all->is_same_user) &&
+			    !text_contains_nocase(names, line))
+				names = arena_join(mem, names, "", line);
+		}
+	}
+	if (names.len)
+		buf_printf(out, "accounts:\n  credential_headers:\n%s", names.at);
 }
 
 bool init_token_is_in(const struct init_writes *all, struct str text)

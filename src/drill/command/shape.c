@@ -85,6 +85,39 @@ bool shape_may_have_name(struct str route)
 	return words == 2;
 }
 
+static bool is_value_in(struct str json, struct str word, struct arena *mem)
+{
+	return str_contains(json, arena_printf(mem, ":\"%.*s\"", STR_ARG(word))) ||
+	       str_contains(json, arena_printf(mem, ": \"%.*s\"", STR_ARG(word)));
+}
+
+/* Names follow a plural, as in /repos/alice/shop/issues. A POST ends with a collection or verb. */
+struct str shape_guess_names(struct str route, struct str response, struct arena *mem)
+{
+	bool is_update =
+		str_starts_with(route, STR("PUT ")) || str_starts_with(route, STR("PATCH "));
+	size_t distance = 0; /* from the last plural; 0: there is none */
+	struct str segment;
+	struct buf out;
+
+	buf_init(&out, TEXT_MAX);
+	while (str_split(&route, '/', &segment)) {
+		struct str suffix = suffix_of(segment),
+			   word = str_of(segment.at, segment.len - suffix.len);
+		bool is_word = out.len && word.len && !is_version(word) && !count_of(word, "{");
+		bool is_plural = is_word && str_ends_with(word, STR("s"));
+		bool is_name = !route.len ? is_update && distance == 1
+					  : distance == 1 ||
+						    (distance && !str_starts_with(route, STR("{")));
+
+		is_name = is_word && (is_name || (!is_plural && is_value_in(response, word, mem)));
+		buf_printf(&out, "%.*s%.*s%s", STR_ARG(is_name ? STR(SHAPE_ANY) : word),
+			   STR_ARG(suffix), route.at ? "/" : "");
+		distance = is_name ? distance + (distance > 0) : is_plural;
+	}
+	return text_take(&out, mem);
+}
+
 bool shape_matches(struct str route, struct str other, bool is_loose)
 {
 	struct str one, two;

@@ -20,6 +20,13 @@ struct str shape_of_path(struct str path, struct arena *mem);
 /* Does one word follow another, as a name follows its collection? */
 bool shape_may_have_name(struct str route);
 
+/*
+ * The route with SHAPE_ANY for each word that seems to be a name, by its place or because
+ * `response` has it as a value. It errs towards a wider route, so use it only to protect more
+ * writes.
+ */
+struct str shape_guess_names(struct str route, struct str response, struct arena *mem);
+
 /* With `is_loose`, {id} matches any segment too, since a random ID can look like a word. */
 bool shape_matches(struct str route, struct str other, bool is_loose);
 

@@ -15,7 +15,10 @@ enum { SEARCH_SAMPLES_MAX = 8, SEARCH_TEXT_MAX = 64 * 1024 };
 /* A scan looks for a marker, so its request needs no placeholder. */
 enum search_kind { SEARCH_BY_KEY, SEARCH_COMMAND, SEARCH_SCAN };
 
-/* NULL and the probe's request as lines of YAML, or what is wrong. */
+/*
+ * Reads `GET PATH`, `POST PATH JSON` or `tool:NAME JSON`, or a command line, whose words are split
+ * and unquoted as in a shell. NULL and the probe's request as lines of YAML, or what is wrong.
+ */
 const char *search_read(struct str text, enum search_kind kind, struct arena *mem,
 			struct str *out_lines);
 

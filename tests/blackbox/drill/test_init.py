@@ -23,7 +23,7 @@ def test_nothing_is_withheld(user):
 
 def test_only_the_user_makes_a_word_a_parameter(user):
     """A guessed one could make a payment harmless."""
-    typed(user, ['o', '/shops/*/open', 'ref', '', 'h', '', 's'],
+    typed(user, ['n', 'o', '/shops/*/open', 'ref', '', 'h', '', 's'],
           script='for path in shops/canary/open shops/south/open api/drafts/make api/payments/make; do\n'
                  'post /$path \'{"ref": 1}\'; done')
     assert [(action['route'], 'natural' in action) for action in written(user)['actions'].values()] == [

@@ -37,7 +37,7 @@ def test_printed_option_declares_the_write(user, kind):
 
 def test_different_messages_stay_different(user):
     """The terminal does not offer may_differ, and the option gets a warning."""
-    assert 'may differ' not in typed(user, ['once', 'per content for 10m', '', '', '']).stderr
+    assert 'may differ' not in typed(user, ['n', 'once', 'per content for 10m', '', '', '']).stderr
     action = written(user)['actions']['payments']
     assert action['unique'] == PERIOD and 'may_differ' not in action
     assert run(user, PAYS_TWO * 2).returncode == 0 and len(user.api.runs[0]) == 4

@@ -42,7 +42,7 @@ def test_accepted_profile_gives_the_file_of_its_option(user: FourWrites) -> None
 
 
 def test_enter_protects_the_marked_writes_of_an_accepted_profile(user: FourWrites) -> None:
-    answers = [(OFFER, ''), *4 * [('[once, per content]', '')], ('[y/N]', '')]
+    answers = [(OFFER, ''), ('(y/n)', 'n'), *4 * [('[once, per content]', '')], ('[y/N]', '')]
     assert user.screen(*user.init_arguments([]), answers=answers).status == 0
     actions = yaml.safe_load(user.file.read_text())['actions']
     assert [action['unique'] for action in actions.values()] == 4 * [{'per': 'content'}]
