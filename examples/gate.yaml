@@ -968,13 +968,14 @@ mcp:
       # prefer: "/v1/projects/{project}/issues?since={since}"
       # found: {status: 200, as: 201}
       # scan:
-        # Search a list for the action's marker. This is the JSON pointer to the list, or
-        # `response` for the whole body.
+        # Search a list for the action's marker, or under unique.confirm for an equal item.
+        # This is the JSON pointer to the list, or `response` for the whole body.
         # items: response
         # JSON pointer to the part of an item that contains the marker. Defaults to anywhere
         # in the item.
         # marker: /body
-        # JSON pointers whose values must be equal in the request and the item.
+        # JSON pointers whose values must be equal in the request and the item. A mapping
+        # pairs different ones: `{/issue/notes: /notes}`.
         # same: [/title]
         # JSON pointer to an item's unique ID. Default: /id.
         # id: /id

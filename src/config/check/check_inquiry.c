@@ -204,6 +204,10 @@ static void check_name(const struct asking *asking, struct str name)
 	bool is_declared = field || part || route_parameter(&action->route, name, &unused);
 	char shown[QUOTE_SIZE];
 	bool is_of_marker = template_is_marker_name(action, name);
+	/* Every field is part of such a write's key. */
+	bool is_content = action->unique.is_per_content && asking->inquiry &&
+			  asking->inquiry->scan.is_declared && !action->has_fields &&
+			  (action->tool.len || value_is_pointer(name));
 
 	if ((is_own_name(name) || is_of_marker) && is_declared)
 		complain(asking, "get",
@@ -215,7 +219,8 @@ static void check_name(const struct asking *asking, struct str name)
 	else if (is_of_marker && asking->inquiry != &action->probe)
 		complain(asking, "get", "use a field or a route parameter",
 			 "uses {%.*s}, which only a probe has", STR_ARG(name));
-	else if (is_of_marker)
+	else if (is_of_marker ||
+		 (is_content && !is_own_name(name) && !str_equal(name, STR(TEMPLATE_MARKER))))
 		return;
 	else if (!is_declared && !asking->is_job && str_equal(name, STR(TEMPLATE_MARKER)))
 		complain(asking, "get", "add one, as in marker: {at: /reference}",

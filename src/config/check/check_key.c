@@ -339,7 +339,8 @@ void check_task_probe(struct reading *reading, const struct action_draft *draft)
 		report_add(reading->report, draft_place(draft, "lookup"), "remove one of them",
 			   "lookup cannot be combined with per: task, because it would find "
 			   "another task's write");
-	if (get.len && !action->marker.at.len && !template_has(get, STR(TEMPLATE_OPERATION)) &&
+	if (action_has_deciding_probe(action) && !action->marker.at.len &&
+	    !template_has(get, STR(TEMPLATE_OPERATION)) &&
 	    !template_has(get, STR(TEMPLATE_DOWNSTREAM_KEY)) &&
 	    !(action->probe.command && action_may_resend(action)))
 		reading_warn(reading, draft_place(draft, "probe"),

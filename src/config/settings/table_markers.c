@@ -163,7 +163,8 @@ const struct setting setting_marker_rows[] = {
 	 .at = IN_ACTION(probe.scan.items),
 	 .example = "response",
 	 .is_required = true,
-	 .help = "Search a list for the action's marker. This is the JSON pointer to the list, or "
+	 .help = "Search a list for the action's marker, or under unique.confirm for an equal "
+		 "item. This is the JSON pointer to the list, or "
 		 "`response` for the whole body."},
 	{.name = ACTION_PREFIX "probe.scan.marker",
 	 .kind = KIND_POINTER,
@@ -176,7 +177,8 @@ const struct setting setting_marker_rows[] = {
 	 .kind = KIND_VALUE,
 	 .at = IN_ACTION(probe.scan.same),
 	 .example = "[/title]",
-	 .help = "JSON pointers whose values must be equal in the request and the item."},
+	 .help = "JSON pointers whose values must be equal in the request and the item. A mapping "
+		 "pairs different ones: `{/issue/notes: /notes}`."},
 	{.name = ACTION_PREFIX "probe.scan.id",
 	 .kind = KIND_POINTER,
 	 .at = IN_ACTION(probe.scan.id),

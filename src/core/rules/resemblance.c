@@ -210,10 +210,14 @@ static void compare_scalar(struct comparison *comparison, struct str name,
 {
 	const struct json_value *shown = counterpart(comparison, name, sent);
 	bool is_marked = name.len && str_equal(name, comparison->marked_name);
+	const struct json_value marked = {.type = JSON_STRING,
+					  .string = comparison->input->marked_text};
 	bool is_text = sent->type == JSON_STRING;
 	struct instant unused;
 
-	if (is_text && shows_text(comparison->item, sent, comparison->is_exact)) {
+	if (is_text && (shows_text(comparison->item, sent, comparison->is_exact) ||
+			(is_marked && marked.string.len && comparison->is_exact &&
+			 shows_text(comparison->item, &marked, true)))) {
 		note_text(comparison, name, sent);
 		comparison->agreements++;
 		comparison->shows_phrase |= is_phrase(sent->string);

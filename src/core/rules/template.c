@@ -330,6 +330,8 @@ static int add_name(struct filling *filling, struct str name)
 	if (name.at[0] == '/')
 		return add_pointer(filling, name);
 	field = action_field(filling->action->fields, filling->action->field_count, name);
+	if (!field && filling->action->tool.len && !filling->response)
+		return add_value(filling, json_member(filling->command, name));
 	return field ? add_field(filling, field) : add_parameter(filling, name);
 }
 

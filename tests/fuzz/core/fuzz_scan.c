@@ -1,8 +1,10 @@
 /*
  * Fuzz a scan with the input as each page: header lines, an empty line and a body. The scan must
  * end, find only an item with the marker, and never call a list that has the marker absent.
+ * Without a marker, it finds only an item that has the request's text.
  */
 #include "base/err.h"
+#include "core/rules/declared/new_items.h"
 #include "core/rules/response.h"
 #include "core/rules/scan.h"
 
@@ -41,6 +43,18 @@ static void run(int paging, const struct inquiry_input *input, struct arena *mem
 	while (!scan_page(&scan, input, mem, &result))
 		require(++pages < PAGES);
 	require(result.why);
+	if (input->new_items) {
+		const struct other_write other = {STR("1"), {SENT_MS, SENT_MS}, true, true, true,
+						  true};
+		const struct new_item *found;
+
+		new_items_account(input->new_items, &other, 1);
+		found = new_items_find(input->new_items);
+		require(result.verdict != INQUIRY_FOUND);
+		require(!found || (str_contains(found->text, STR("text")) &&
+				   !str_equal(found->id, STR("1"))));
+		return;
+	}
 	if (result.verdict == INQUIRY_FOUND)
 		require(request_marker_find(result.found, STR(VALUE)));
 	body = json_member(body, STR("items"));
@@ -61,14 +75,20 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 					    .marked_text = STR("text " VALUE),
 					    .sent_ms = SENT_MS,
 					    .landed_ms = SENT_MS};
+	struct inquiry_input unmarked = input;
 	struct arena mem;
 
+	unmarked.action = &(struct action){0};
+	unmarked.marker = &(struct request_marker){0};
 	if (size > INPUT_MAX)
 		return 0;
 	require(scan_next_link(text).len <= size);
 	for (int paging = SCAN_ONE_PAGE; paging <= SCAN_BY_OFFSET; paging++) {
 		arena_init(&mem, CEILING);
 		run(paging, &input, &mem);
+		unmarked.request = response_json(STR(""), STR("{\"body\":\"text\"}"), &mem, NULL);
+		unmarked.new_items = &(struct new_items){0};
+		run(paging, &unmarked, &mem);
 		arena_fini(&mem);
 	}
 	return 0;

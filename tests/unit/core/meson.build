@@ -17,6 +17,7 @@ foreach file : [
     'rules/test_marker_filter.c',
     'rules/test_mask.c',
     'rules/test_retry.c',
+    'rules/test_new_items.c',
     'rules/test_scan_pager.c',
     'test_access_token.c',
     'test_backoff.c',

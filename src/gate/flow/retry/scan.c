@@ -301,6 +301,20 @@ static struct str describe_unexplained(const struct search *search, struct arena
 		     : text;
 }
 
+/* The reason names settings, which a model cannot change. */
+static struct str report_doubt(const struct request *request, const struct ask *ask)
+{
+	struct log_line line;
+
+	log_begin(&line, request->worker->gate->log, LOG_WARNING, "scan_inconclusive");
+	log_str(&line, "action", ask->policy->action->name);
+	log_text(&line, "why", ask->verdict == INQUIRY_ABSENT ? "The list is cached." : ask->why);
+	log_end(&line);
+	return status_class_has(ask->inquiry->found, ask->status)
+		       ? STR("The API's list shows no equal item, but may be incomplete.")
+		       : STR("The API's list could not be read.");
+}
+
 static void conclude(struct request *request)
 {
 	struct scan_step *step = request->scan_step;
@@ -326,9 +340,7 @@ static void conclude(struct request *request)
 		scan->verdict = SCAN_ABSENT;
 		seen = STR("The API's list has no new item from that call.");
 	} else if (!seen.len && scan->verdict == SCAN_UNCLEAR) {
-		seen = status_class_has(ask->inquiry->found, ask->status)
-			       ? STR("The API's list shows no equal item, but may be incomplete.")
-			       : STR("The API's list could not be read.");
+		seen = report_doubt(request, ask);
 	}
 	/* Each search would add to the request's memory. */
 	if (!str_equal(seen, step->seen))
