@@ -228,6 +228,10 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 	[PROBLEM_NOT_RESOLVABLE] = {"not-resolvable", 409, "Operation cannot be resolved",
 				    ADVICE_STOP, 0,
 				    "Only an operation with an unknown outcome can be resolved."},
+	[PROBLEM_OPERATION_CHANGED] = {"operation-changed", 409, "Operation has changed",
+				       ADVICE_QUERY, 0,
+				       "Nothing was recorded, because the operation changed after "
+				       "you read it. Review it again."},
 	[PROBLEM_NOT_REPEATABLE] =
 		{"not-repeatable", 409, "A repeat cannot be permitted", ADVICE_STOP, 0,
 		 "The operation is still in progress, or stops no write that this could allow. "

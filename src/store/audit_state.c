@@ -148,7 +148,8 @@ static int replay(void *state, const struct audit_record *record)
 	struct told *told;
 	int r;
 
-	if (!record->value || !operation_id_read(audit_member(record->value, "operation"), &id))
+	if (!record->value || record->entry.type == ENTRY_ADMINISTRATION ||
+	    !operation_id_read(audit_member(record->value, "operation"), &id))
 		return 0;
 	r = make_room(all);
 	if (r != 0)

@@ -66,7 +66,7 @@ enum store_kind {
 			 STORE_EXISTS: it is erased; STORE_ABSENT: there is no such epoch */
 
 	STORE_PERMIT, /* operation.id no longer stops its repeat; see `frees_key` and
-			 `administration`. STORE_LOST: it is still in progress */
+			 `attempt`. STORE_LOST: it is still in progress */
 
 	STORE_ERASE_OPERATION, /* see store_erasure */
 
@@ -260,7 +260,7 @@ struct store_move {
 	int64_t key_term;	  /* with that, for a late probe: see probed_keys.h; or 0 */
 	bool checks_all_tenants;  /* with key_term */
 	bool is_dry_run;	  /* move: return its result, but store nothing */
-	struct str preview; /* settle: of the request, stored if it ends unknown and has none */
+	struct str preview;	  /* settle: of the request, see ledger_put_preview() */
 	/* move: only give `answer` or operation.reference to a completed operation that lacks it,
 	 * and open its budget. STORE_LOST if it is not such an operation. */
 	bool only_amends;
@@ -302,6 +302,7 @@ struct store_find {
 	bool withdraws_report; /* its client has left before it got that */
 
 	/* out */
+	char revision[17];	      /* by id: changes with all that a decision depends on */
 	struct str preview;	      /* with_preview: the request preview; or empty */
 	struct str held_previews;     /* with_preview: requests that version 1 held, newest first */
 	struct store_request request; /* by id, if one is stored */
@@ -542,6 +543,7 @@ struct store_command {
 	/* The operation that the command concerns, if there is one. */
 	struct store_caller caller;
 	struct store_operation operation; /* in: which, and what to set. out: as it is stored */
+	struct str revision;		  /* if set, the find.revision that it must still have */
 	struct store_attempt attempt;	  /* the entry for its history */
 	uint32_t attempt_number;	  /* of that entry */
 	struct store_approval approval;	  /* its approval request */
@@ -572,7 +574,7 @@ struct store_command {
 		uint64_t counts[STATE_COUNT]; /* STORE_COUNT_STATES: out */
 		struct store_keep keep;	      /* also STORE_DROP */
 		struct store_kept kept;
-		struct store_administration administration; /* tell, acknowledge, permit */
+		struct store_administration administration; /* tell, acknowledge */
 		struct store_epoch epoch;		    /* STORE_ROTATE, STORE_ERASE */
 		struct store_snapshot snapshot;
 		struct {

@@ -171,6 +171,7 @@ void store_tell_administration(struct store *store,
 	command->administration.account = pack(&at, from->account);
 	command->administration.agent = pack(&at, from->agent);
 	command->administration.role = from->role;
+	command->administration.is_decision = from->is_decision;
 	command->administration.by = pack(&at, from->by);
 	command->administration.why = pack(&at, from->why);
 	store_submit(store, command);

@@ -415,7 +415,8 @@ struct store_rule_view {
 	struct str lock_name;
 	bool holds_lock;
 	bool waits_for_lock;
-	uint64_t fence; /* of its last sending */
+	int lock_waiters; /* if it holds it: up to STORE_WAITERS_LISTED. Only with `repeats` */
+	uint64_t fence;	  /* of its last sending */
 	uint64_t lock_version;
 	struct operation_id holder;		   /* of the lock; zero: nobody */
 	char currency[4];			   /* of the budget it spends from */
@@ -532,6 +533,7 @@ struct store_administration {
 	struct str agent;      /* of a key: who shows it; or empty */
 	struct str task;       /* of a key that is kept or dropped: its only task; or empty */
 	enum caller_role role; /* of a key: what it lets them do; or 0 */
+	bool is_decision;      /* about the operation `subject`, so that its proof has it */
 };
 
 /* An operation that is the gate's own to see to. */

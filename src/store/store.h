@@ -122,6 +122,8 @@ enum {
 	/* claim, or a move that resumes: no operation was recorded or changed. */
 	STORE_OVER_CAP = 40,   /* see `view.cap` */
 	STORE_CAP_AMOUNT = 41, /* no period could admit its amount */
+
+	STORE_CHANGED = 50, /* the operation does not have command.revision; nothing was recorded */
 };
 
 /*

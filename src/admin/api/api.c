@@ -106,6 +106,8 @@ void api_ask_in(struct api_call *call, struct arena *mem, store_done done)
 	call->command.mem = mem;
 	call->command.done = done;
 	call->command.owner = call;
+	if (call->command.kind != STORE_FIND && call->command.kind != STORE_LIST)
+		call->command.revision = call->revision;
 	if (!call->admin->gate->peers)
 		gate_ask(&call->admin->gate->control, &call->command);
 	else if (!peers_ask(call->admin->gate, &call->command))
@@ -146,6 +148,8 @@ bool api_failed(struct api_call *call, const char *absent_detail)
 {
 	if (call->command.result == STORE_ABSENT)
 		api_problem(call, PROBLEM_NOT_FOUND, absent_detail);
+	else if (call->command.result == STORE_CHANGED)
+		api_problem(call, PROBLEM_OPERATION_CHANGED, NULL);
 	else if (call->command.result < 0)
 		api_problem(call, PROBLEM_STORE_UNAVAILABLE, NULL);
 	else
@@ -160,8 +164,14 @@ bool api_operation_failed(struct api_call *call)
 
 void api_find_operation(struct api_call *call, const struct operation_id *id, store_done done)
 {
+	const struct json_value *revision = json_member(call->body, STR("revision"));
+	bool is_first = revision && !call->revision.at;
+
+	if (is_first)
+		call->revision = revision->string.len ? revision->string : STR("");
 	call->command = (struct store_command){
 		.kind = STORE_FIND,
+		.revision = is_first ? call->revision : (struct str){0},
 		.find.by_id = true,
 		.operation = {.id = *id, .account = api_scope(call)},
 	};

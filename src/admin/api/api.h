@@ -70,6 +70,7 @@ struct api_call {
 	/* for the handler to fill */
 	struct store_command command; /* for api_ask() */
 	void *state;		      /* its own */
+	struct str revision;	      /* if set, every change that it asks for requires this one */
 };
 
 /* api_table.c: all rows. */
@@ -161,12 +162,15 @@ bool api_keep_to_scope(struct api_call *call);
 bool api_operation_id(struct api_call *call, struct operation_id *out_id);
 
 /*
- * What every command may end with. True: it did (absent: 404, a failure: 503), and the answer has
- * been given; other outcomes, and 0, are the handler's.
+ * What every command may end with. True: it did (absent: 404, changed: 409, a failure: 503), and
+ * the answer has been given; other outcomes, and 0, are the handler's.
  */
 bool api_failed(struct api_call *call, const char *absent_detail);
 
-/* Ask the store for one operation that the caller may see, with all that is told of it. */
+/*
+ * Ask the store for one operation that the caller may see, with all that is told of it. A call's
+ * first find checks the body's `revision`, and sets call->revision.
+ */
 void api_find_operation(struct api_call *call, const struct operation_id *id, store_done done);
 
 /*
@@ -176,7 +180,6 @@ void api_find_operation(struct api_call *call, const struct operation_id *id, st
 void api_find_with_preview(struct api_call *call, const struct operation_id *id, store_done done);
 void api_complete_preview(struct api_call *call);
 
-/* Only a role that can approve a request sees its body and fields. */
 enum viewer api_viewer(const struct api_call *call);
 
 /* api_failed() of a command about one operation, or about a list of them. */
@@ -269,10 +272,15 @@ void api_remove_secret(struct api_call *call);
 
 /*
  * api_response_check.c: answers with the warnings about a response that has been read and compared.
- * call->command is its write. Replaces call->state.
+ * Replaces call->state.
  */
 struct decision;
-void api_check_response(struct api_call *call, const struct decision *decision);
+void api_check_response(struct api_call *call, const struct store_operation *write,
+			const struct decision *decision);
+
+/* Lists those that may have decision->result_id, for decision_find_owner(). It starts `mem`. */
+void api_list_owners(struct api_call *call, const struct store_operation *write,
+		     const struct decision *decision, struct arena *mem, store_done done);
 
 /* Records in the audit log what the caller did with call->command.operation. `event` is a literal.
  */

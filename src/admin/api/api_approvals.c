@@ -69,7 +69,7 @@ static void listed(struct store_command *command)
 	api_find_obstacles(call);
 	filter_by_time(command);
 	api_json_begin(&json, &body);
-	approval_list_json(&json, command, call->admin->gate, api_viewer(call));
+	approval_list_json(&json, command, call->admin->gate, &call->caller);
 	api_json_end(call, 200, &body);
 }
 
@@ -144,7 +144,7 @@ static void found(struct store_command *command)
 	api_json_begin(&json, &body);
 	approval_found_json(&json, command,
 			    gate_settings_of(call->admin->gate, &command->operation),
-			    env_wall_ms(call->admin->gate->env), api_viewer(call));
+			    env_wall_ms(call->admin->gate->env), &call->caller);
 	api_json_end(call, 200, &body);
 }
 
@@ -292,13 +292,6 @@ static void ask_again(struct api_call *call, const struct store_approval *questi
 
 /* -- judging it -------------------------------------------------------------------- */
 
-/* Whoever has the power may say no to what is not declared any more. */
-static bool may_answer(const struct api_call *call, const struct action *action)
-{
-	return !action || !action->approval.is_declared ||
-	       approval_may_answer(&action->approval, &call->caller);
-}
-
 /*
  * Is the very credential shown that the write was made with? Where accounts are digests of it
  * (accounts.from: credential) the data listener does not know keys by their ids.
@@ -386,9 +379,10 @@ static void considered(struct store_command *command)
 		adoption_load(call->admin->gate); /* its run may have started a moment ago */
 	if (seen.operation.state != STATE_AWAITING_APPROVAL)
 		answer_over(call);
-	else if (!may_answer(call,
-			     operation_action(gate_settings_of(call->admin->gate, &seen.operation),
-					      &seen.operation)))
+	else if (!approval_may_decide(
+			 operation_action(gate_settings_of(call->admin->gate, &seen.operation),
+					  &seen.operation),
+			 &call->caller))
 		api_problem(call, PROBLEM_FORBIDDEN, "You are not one of this action's approvers.");
 	else
 		judge(call, &seen);

@@ -7,30 +7,25 @@
 #include "gate/preview/preview.h"
 #include "gate/project.h"
 
-/* The dispatcher and a crash leave no preview, but the request may be stored for sending. */
+/* A crash leaves no preview, and nor does a write that was never sent, but the request is stored.
+ */
 static struct str preview_stored_request(struct api_call *call)
 {
 	const struct store_command *found = &call->command;
-	const struct settings *settings = gate_settings_of(call->admin->gate, &found->operation);
-	const struct action *action = operation_action(settings, &found->operation);
-	struct str preview = {0};
-	struct buf out;
+	const struct store_operation *write = &found->operation;
+	const struct settings *settings = gate_settings_of(call->admin->gate, write);
 
-	/* Without its action, the secret fields are not known. */
-	if (found->operation.state != STATE_UNKNOWN || !found->find.request.method.len ||
-	    (found->operation.action.len && !action))
-		return STR("");
-	buf_init(&out, PREVIEW_MAX);
-	preview_request(settings, action, &found->find.request, "request", &out);
-	if (!out.is_spoiled)
-		preview = arena_str(&call->exchange->mem, buf_str(&out));
-	buf_fini(&out);
-	return preview;
+	return write->state == STATE_UNKNOWN ||
+			       (write->state == STATE_QUEUED && write->is_dispatched) ||
+			       write->is_unfinished
+		       ? preview_stored(settings, operation_action(settings, write), write,
+					&found->find.request, &call->exchange->mem)
+		       : STR("");
 }
 
 enum viewer api_viewer(const struct api_call *call)
 {
-	return role_may(call->caller.role, POWER_DECIDE) ? VIEWER_APPROVER : VIEWER_AUDITOR;
+	return viewer_of(&call->caller);
 }
 
 void api_find_with_preview(struct api_call *call, const struct operation_id *id, store_done done)
@@ -93,6 +88,7 @@ void api_audit_operation(const struct api_call *call, const char *event, struct 
 		.by = call->caller.credential,
 		.agent = call->caller.agent,
 		.role = call->caller.role,
+		.is_decision = strcmp(event, "probe_requested") == 0,
 	};
 
 	operation_id_write(&operation->id, id);

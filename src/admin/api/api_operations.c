@@ -23,6 +23,8 @@
 struct deciding {
 	struct operation_id id;
 	struct decision decision;
+	struct store_command seen; /* the find of its operation */
+	struct arena owners;
 };
 
 /* -- looking ----------------------------------------------------------------------- */
@@ -287,15 +289,66 @@ static const char *weigh_confirmation(struct decision *decision, struct arena *m
 			mem, "%.*s (Confirmed despite a warning.%s%.*s)", STR_ARG(decision->why),
 			difference.len ? " " : "", STR_ARG(difference));
 	else
-		text = arena_printf(
-			mem,
-			"%.*s It may be another write's. If the upstream changes such values, "
-			"confirm it "
-			"in a terminal or the console, or mark the field server_assigned.",
-			STR_ARG(difference));
+		text = arena_printf(mem, "%.*s %s", STR_ARG(difference),
+				    decision->owner.id[0]
+					    ? "If it is this write's too, confirm it in a terminal "
+					      "or the console."
+					    : "It may be another write's. If the upstream changes "
+					      "such values, confirm it "
+					      "in a terminal or the console, or mark the field "
+					      "server_assigned.");
 	if (!text.at)
 		return "The gateway is out of memory.";
 	return decision->is_confirmed ? NULL : text.at;
+}
+
+static void carry_out(struct api_call *call)
+{
+	struct deciding *deciding = call->state;
+	struct decision *decision = &deciding->decision;
+	const struct store_operation *write = &deciding->seen.operation;
+	const struct settings *settings = gate_settings_of(call->admin->gate, write);
+	struct arena *mem = &call->exchange->mem;
+	const char *wrong = weigh_confirmation(decision, mem);
+
+	if (wrong) {
+		api_problem(call, PROBLEM_BODY_MALFORMED, wrong);
+		return;
+	}
+	if (decision->is_dry_run) {
+		api_check_response(call, write, decision);
+		return;
+	}
+	/* The same verdict again, now with the reference that it lacked. */
+	if (decision->kind == DECISION_RESOLVE && decision->has_happened &&
+	    decision->reference.len && write->state == STATE_COMPLETED && !write->reference.len &&
+	    !write->answer.status)
+		decision->kind = DECISION_REFERENCE;
+	decision_command(decision, settings, &deciding->seen, env_wall_ms(call->admin->gate->env),
+			 mem, &call->command);
+	if (decision->kind == DECISION_SEND &&
+	    cap_request_of(operation_action(settings, write), NULL, mem,
+			   &call->command.move.caps) != 0)
+		api_problem(call, PROBLEM_OVERLOADED, NULL);
+	else
+		api_ask(call, decided);
+}
+
+static void owners_listed(struct store_command *list)
+{
+	struct api_call *call = api_call_of(list);
+	struct deciding *deciding = call->state;
+	struct decision *decision = &deciding->decision;
+
+	if (list->result == 0)
+		decision->owner =
+			decision_find_owner(&deciding->seen.operation, decision->result_id,
+					    &list->list, &call->exchange->mem);
+	arena_fini(&deciding->owners);
+	if (decision->owner.id[0])
+		decision->difference = decision->owner.sentence;
+	if (!api_operation_failed(call))
+		carry_out(call);
 }
 
 static void considered(struct store_command *command)
@@ -304,7 +357,7 @@ static void considered(struct store_command *command)
 	struct deciding *deciding = call->state;
 	struct decision *decision = &deciding->decision;
 	struct gate *gate = call->admin->gate;
-	struct store_command seen = *command;
+	const struct store_command seen = deciding->seen = *command;
 	const struct settings *settings;
 	const char *wrong = NULL;
 
@@ -340,29 +393,12 @@ static void considered(struct store_command *command)
 	if (decision->response && !wrong && !decision->has_epoch &&
 	    record_has_supplied_response(&seen.operation))
 		wrong = decision_replace(decision, settings, &seen);
-	if (!wrong)
-		wrong = weigh_confirmation(decision, &call->exchange->mem);
-	if (wrong) {
+	if (wrong)
 		api_problem(call, PROBLEM_BODY_MALFORMED, wrong);
-		return;
-	}
-	if (decision->is_dry_run) {
-		api_check_response(call, decision);
-		return;
-	}
-	/* The same verdict again, now with the reference that it lacked. */
-	if (decision->kind == DECISION_RESOLVE && decision->has_happened &&
-	    decision->reference.len && seen.operation.state == STATE_COMPLETED &&
-	    !seen.operation.reference.len && !seen.operation.answer.status)
-		decision->kind = DECISION_REFERENCE;
-	decision_command(decision, settings, &seen, env_wall_ms(gate->env), &call->exchange->mem,
-			 &call->command);
-	if (decision->kind == DECISION_SEND &&
-	    cap_request_of(operation_action(settings, &seen.operation), NULL, &call->exchange->mem,
-			   &call->command.move.caps) != 0)
-		api_problem(call, PROBLEM_OVERLOADED, NULL);
+	else if (decision->result_id.len)
+		api_list_owners(call, &seen.operation, decision, &deciding->owners, owners_listed);
 	else
-		api_ask(call, decided);
+		carry_out(call);
 }
 
 static void decide(struct api_call *call, enum decision_kind kind)

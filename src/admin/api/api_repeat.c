@@ -51,7 +51,7 @@ static void permitted(struct store_command *command)
 		return;
 	}
 	json_begin_object(&json, &body, API_ANSWER_MAX);
-	json_pair(&json, "id", command->administration.subject);
+	operation_id_json(&json, "id", &command->operation.id);
 	json_pair(&json, "method", command->operation.method);
 	json_pair(&json, "path", path_mask(command->operation.path, &room));
 	json_pair(&json, "state", str_from(operation_state_name(command->operation.state)));
@@ -104,12 +104,11 @@ static void found(struct store_command *command)
 {
 	struct api_call *call = api_call_of(command);
 	struct arena *mem = &call->exchange->mem;
-	const struct store_operation operation = command->operation;
+	const struct store_command seen = *command;
 	const struct json_value *free_key = json_member(call->body, STR("free_key"));
 	bool frees_key = free_key && free_key->type == JSON_TRUE;
-	struct decision decision = {0};
-	char id[OPERATION_ID_TEXT + 1];
-	struct str subject;
+	struct decision decision = {.kind = frees_key ? DECISION_FREE_KEY : DECISION_REPEAT,
+				    .why = api_text(call, "why")};
 
 	if (api_operation_failed(call))
 		return;
@@ -122,22 +121,11 @@ static void found(struct store_command *command)
 		api_problem(call, PROBLEM_NOT_REPEATABLE, why_not(command));
 		return;
 	}
-	operation_id_write(&operation.id, id);
-	subject = arena_str(mem, str_from(id));
-	if (!subject.at || !decision_by(&decision, &call->caller, mem)) {
+	if (!decision_by(&decision, &call->caller, mem)) {
 		api_problem(call, PROBLEM_OVERLOADED, NULL);
 		return;
 	}
-	call->command = (struct store_command){
-		.kind = STORE_PERMIT,
-		.frees_key = frees_key,
-		.operation = {.id = operation.id, .account = operation.account},
-		.administration = {.event = frees_key ? "business_key_freed" : "repeat_permitted",
-				   .subject = subject,
-				   .account = operation.account,
-				   .by = decision.by,
-				   .why = api_text(call, "why")},
-	};
+	decision_command(&decision, NULL, &seen, env_wall_ms(call->admin->gate->env), mem, command);
 	api_ask(call, permitted);
 }
 

@@ -16,7 +16,8 @@ enum { PROBING_MS_MAX = 10 * 1000 }; /* after which a call starts no further pro
 
 struct target {
 	struct operation_id id;
-	int64_t epoch; /* negative: the one that it has when it is read */
+	int64_t epoch;	     /* negative: the one that it has when it is read */
+	struct str revision; /* or NULL */
 };
 
 struct bulk {
@@ -55,6 +56,8 @@ static void report(struct api_call *call, const char *result,
 								: operation->state)));
 		json_put_integer(json, "epoch", operation->epoch);
 	}
+	if (operation && bulk->is_dry_run)
+		json_pair(json, "revision", str_from(call->command.find.revision));
 	if (operation && bulk->warning)
 		json_pair(json, "reference_warning", str_from(bulk->warning));
 	if (bulk->verdict) {
@@ -82,6 +85,8 @@ static void report_skipped(struct api_call *call)
 		report(call, "store_unavailable", NULL);
 	else if (call->command.result == STORE_ABSENT)
 		report(call, "not_found", NULL);
+	else if (call->command.result == STORE_CHANGED)
+		report(call, "changed", NULL);
 	else
 		report(call, operation->state == STATE_UNKNOWN ? "sent_again" : "not_unknown",
 		       operation);
@@ -168,8 +173,10 @@ static void resolve_next(struct api_call *call)
 		json_put_array(&bulk->json, "results");
 	}
 	if (bulk->done < bulk->count) {
+		call->revision = bulk->targets[bulk->done].revision;
 		call->command = (struct store_command){
 			.kind = STORE_FIND,
+			.revision = call->revision,
 			.find.by_id = true,
 			.operation = {.id = bulk->targets[bulk->done].id,
 				      .account = api_scope(call)},
@@ -265,14 +272,14 @@ static void select_by_filter(struct api_call *call, const struct json_value *fil
 static bool read_target(const struct json_value *item, struct target *out)
 {
 	const struct json_value *id = item, *epoch = json_member(item, STR("epoch"));
+	struct str revision = json_member_str(item, "revision");
 
-	out->epoch = -1;
-	if (epoch) {
-		id = json_member(item, STR("id"));
-		if (item->object.count != 2 || epoch->type != JSON_NUMBER ||
-		    !json_number_to_i64(&epoch->number, &out->epoch) || out->epoch < 0)
-			return false;
-	}
+	*out = (struct target){.epoch = -1, .revision = revision.len ? revision : (struct str){0}};
+	if (epoch || revision.len)
+		id = item->object.count == 2 ? json_member(item, STR("id")) : NULL;
+	if (epoch && (epoch->type != JSON_NUMBER ||
+		      !json_number_to_i64(&epoch->number, &out->epoch) || out->epoch < 0))
+		return false;
 	return id && id->type == JSON_STRING && operation_id_read(id->string, &out->id);
 }
 
@@ -305,7 +312,7 @@ static const char *read_request(const struct json_value *body, struct bulk *bulk
 		return "Give either \"operations\" or \"filter\".";
 	if (list && !read_targets(list, bulk))
 		return "\"operations\" must be an array of at most 1000 operation IDs, or of "
-		       "objects with \"id\" and \"epoch\".";
+		       "objects with \"id\" and either \"revision\" or \"epoch\".";
 	if (dry_run && dry_run->type != JSON_TRUE && dry_run->type != JSON_FALSE)
 		return "\"dry_run\" must be true or false.";
 	bulk->is_dry_run = dry_run && dry_run->type == JSON_TRUE;

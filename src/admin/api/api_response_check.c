@@ -11,11 +11,13 @@
 #include "core/rules/tool_call.h"
 #include "gate/upstream/forward.h"
 
+enum { OWNERS_MAX = 16 };
 enum { PAGES_MAX = 5, NAMES_SHOWN = 5, MEMBERS_MAX = 256, DECODED_MAX = 1024 * 1024 };
 
 struct response_check {
 	struct store_operation write;
 	struct str body, difference;
+	struct result_owner owner;
 	size_t pages;
 };
 
@@ -61,6 +63,7 @@ static void answer(struct api_call *call, struct str real)
 	arena_init(&mem, INT32_MAX); /* both responses are bounded */
 	json_begin_object(&json, &body, API_ANSWER_MAX);
 	json_put_text(&json, "difference", check->difference);
+	json_put_text(&json, "result_of", str_from(check->owner.id));
 	json_put_text(&json, "shape",
 		      compare_shapes(decision_result_of(is_tool_call, check->body, &mem),
 				     decision_result_of(is_tool_call, real, &mem), &mem));
@@ -122,14 +125,31 @@ static void ask_page(struct api_call *call, struct operation_id before)
 	api_ask(call, listed);
 }
 
-void api_check_response(struct api_call *call, const struct decision *decision)
+void api_check_response(struct api_call *call, const struct store_operation *write,
+			const struct decision *decision)
 {
-	const struct response_check wanted = {call->command.operation, decision->answer.body,
-					      decision->difference};
+	const struct response_check wanted = {*write, decision->answer.body, decision->difference,
+					      decision->owner};
 	struct response_check *check = api_state_new(call, sizeof(*check));
 
 	if (!check)
 		return;
 	*check = wanted;
 	ask_page(call, (struct operation_id){0});
+}
+
+void api_list_owners(struct api_call *call, const struct store_operation *write,
+		     const struct decision *decision, struct arena *mem, store_done done)
+{
+	call->command = (struct store_command){
+		.kind = STORE_LIST,
+		.page = {.limit = OWNERS_MAX, .filter_account = api_scope(call)},
+		.list.filter_reference = decision->result_id};
+	if (decision->stores_no_id) {
+		call->command.page = (struct store_page){write->account, .limit = STORE_LIST_MAX};
+		call->command.list =
+			(struct store_list){.filter_action = write->action, .with_responses = true};
+	}
+	arena_init(mem, INT32_MAX); /* the store limits the page */
+	api_ask_in(call, mem, done);
 }

@@ -11,19 +11,28 @@
 #define APPROVAL  "/api/approvals/{operation}"
 
 static const struct api_member why[] = {{"why", true}, {0}};
-static const struct api_member cancel[] = {{"why", true}, {"no_retry", false}, {0}};
+static const struct api_member decision[] = {{"why", true}, {"revision", true}, {0}};
+static const struct api_member cancel[] = {
+	{"why", true}, {"revision", true}, {"no_retry", false}, {0}};
 static const struct api_member repeat[] = {
-	{"why", true}, {"allows", true}, {"free_key", false}, {0}};
+	{"why", true}, {"allows", true}, {"free_key", false}, {"revision", true}, {0}};
 static const struct api_member snapshot[] = {{"step", true}, {0}};
 static const struct api_member sign_in[] = {{"key", true}, {"link", true}, {0}};
 static const struct api_member resolve[] = {
-	{"happened", false},	{"why", true},
-	{"retry", false},	{"reference", true},
-	{"epoch", false},	{"response", true},
-	{"business_key", true}, {"confirm", false},
-	{"dry_run", false},	{0},
+	{"happened", false},
+	{"why", true},
+	{"retry", false},
+	{"reference", true},
+	{"epoch", false},
+	{"response", true},
+	{"business_key", true},
+	{"confirm", false},
+	{"dry_run", false},
+	{"revision", true},
+	{0},
 };
-static const struct api_member reference[] = {{"reference", true}, {"why", true}, {0}};
+static const struct api_member reference[] = {
+	{"reference", true}, {"why", true}, {"revision", true}, {0}};
 static const struct api_member probe[] = {{"headers", true}, {0}};
 static const struct api_member search[] = {{"search", true}, {0}};
 static const struct api_member resolve_many[] = {
@@ -31,7 +40,7 @@ static const struct api_member resolve_many[] = {
 	{"why", true},	       {"retry", false},  {"dry_run", false},
 	{"confirm", false},    {"probe", false},  {0}};
 static const struct api_member answer[] = {
-	{"fingerprint", true}, {"question", true}, {"why", true}, {0}};
+	{"fingerprint", true}, {"question", true}, {"why", true}, {"revision", true}, {0}};
 static const struct api_member erase[] = {{"epoch", false}, {"prune", false}, {"why", true}, {0}};
 static const struct api_member secret[] = {{"value", true}, {0}};
 static const struct api_member key[] = {{"account", true},    {"agent", true},
@@ -202,7 +211,7 @@ static const struct api_endpoint endpoints[] = {
 		.path = OPERATION "/send",
 		.power = POWER_OPERATE,
 		.body = API_BODY_OBJECT,
-		.members = why,
+		.members = decision,
 		.handler = api_send,
 		.summary = "send a background write that has left its queue",
 	},
@@ -211,7 +220,7 @@ static const struct api_endpoint endpoints[] = {
 		.path = OPERATION "/dismiss",
 		.power = POWER_OPERATE,
 		.body = API_BODY_OBJECT,
-		.members = why,
+		.members = decision,
 		.handler = api_dismiss,
 		.summary = "take a write that ended unmade off the list for operators",
 	},
@@ -267,7 +276,7 @@ static const struct api_endpoint endpoints[] = {
 		.path = OPERATION "/erase",
 		.power = POWER_OPERATE,
 		.body = API_BODY_OBJECT,
-		.members = why,
+		.members = decision,
 		.handler = api_erase_operation,
 		.summary = "delete the values that a finished operation has stored",
 	},
@@ -276,7 +285,7 @@ static const struct api_endpoint endpoints[] = {
 		.path = OPERATION "/release",
 		.power = POWER_OPERATE,
 		.body = API_BODY_OBJECT,
-		.members = why,
+		.members = decision,
 		.handler = api_release,
 		.summary = "force-release an operation's lock",
 	},

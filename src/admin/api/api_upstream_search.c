@@ -11,10 +11,11 @@
 #include "gate/preview/preview.h"
 #include "gate/project.h"
 
-enum { TARGET_SHOWN = 1024, OWNERS_MAX = 16 };
+enum { TARGET_SHOWN = 1024 };
 
 struct hit {
-	struct str preview, response, refusal, difference, reference;
+	struct str preview, response, refusal, difference, reference, id;
+	struct result_owner owner;
 	size_t rank; /* those without a difference, then by what they share, then the refused ones
 		      */
 };
@@ -23,13 +24,14 @@ struct upstream_search {
 	struct store_command found;
 	struct operator_search search;
 	struct hit hits[SEARCH_HITS_MAX]; /* the highest rank first; in `mem` */
-	size_t written;			  /* hits */
+	size_t judged;			  /* hits */
+	struct hit hit;			  /* that is being judged */
 	struct arena mem, step;
 	struct json_writer json;
 	struct buf body;
 };
 
-static void write_next_hit(struct api_call *call);
+static void judge_next(struct api_call *call);
 
 static struct str masked_target(const struct api_call *call, struct str target)
 {
@@ -44,35 +46,40 @@ static struct str masked_target(const struct api_call *call, struct str target)
 	return target;
 }
 
-static void end_hit(struct api_call *call, const char *owner)
+static void rank_hit(struct api_call *call)
 {
 	struct upstream_search *state = call->state;
+	size_t at = state->judged++;
 
-	json_put_text(&state->json, "result_of", str_from(owner));
-	json_close_object(&state->json);
-	arena_fini(&state->step);
-	write_next_hit(call);
+	for (; at && state->hits[at - 1].rank < state->hit.rank; at--)
+		state->hits[at] = state->hits[at - 1];
+	state->hits[at] = state->hit;
+	judge_next(call);
 }
 
-/* Equal writes find the same record, though only one of them made it. */
 static void owners_listed(struct store_command *list)
 {
 	struct api_call *call = api_call_of(list);
-	const struct store_operation *write =
-		&((struct upstream_search *)call->state)->found.operation;
-	char id[OPERATION_ID_TEXT + 1] = "";
+	struct upstream_search *state = call->state;
+	struct hit *hit = &state->hit;
 
-	for (size_t i = 0; list->result == 0 && i < list->list.found_count; i++) {
-		const struct store_operation *other = &list->list.found[i];
-
-		if (other->state == STATE_COMPLETED && str_equal(other->path, write->path) &&
-		    str_equal(other->upstream, write->upstream))
-			operation_id_write(&other->id, id);
+	if (list->result == 0)
+		hit->owner = decision_find_owner(&state->found.operation, hit->id, &list->list,
+						 &state->mem);
+	state->body.is_spoiled |= list->result != 0;
+	arena_fini(&state->step);
+	if (hit->owner.is_certain) {
+		hit->refusal = hit->owner.sentence;
+		hit->response = hit->difference = STR("");
+		hit->rank = 0;
+	} else if (hit->owner.id[0]) {
+		hit->difference = hit->owner.sentence;
+		hit->rank -= hit->rank == SIZE_MAX;
 	}
-	end_hit(call, id);
+	rank_hit(call);
 }
 
-static struct hit judge_hit(struct api_call *call, struct str response)
+static void judge_hit(struct api_call *call, struct str response)
 {
 	struct upstream_search *state = call->state;
 	const struct store_operation *write = &state->found.operation;
@@ -104,39 +111,39 @@ static struct hit judge_hit(struct api_call *call, struct str response)
 		hit.rank = decision.difference.len ? 1 + decision.shared : SIZE_MAX;
 	}
 	state->body.is_spoiled |= !hit.preview.at || (!wrong && !hit.difference.at);
+	decision.result_id = hit.id = arena_str(mem, decision.result_id);
 	arena_fini(&state->step);
-	return hit;
+	state->hit = hit;
+	if (!wrong && hit.id.len)
+		api_list_owners(call, write, &decision, &state->step, owners_listed);
+	else
+		rank_hit(call);
 }
 
-static void write_next_hit(struct api_call *call)
+static void judge_next(struct api_call *call)
 {
 	struct upstream_search *state = call->state;
-	const struct hit *hit = &state->hits[state->written];
 	struct json_writer *json = &state->json;
 
-	if (state->written++ == state->search.hits.count) {
-		json_close_array(json);
+	if (state->judged < state->search.hits.count) {
+		judge_hit(call, state->search.hits.responses[state->judged]);
+		return;
+	}
+	for (const struct hit *hit = state->hits; hit < state->hits + state->judged; hit++) {
+		json_open_object(json);
+		json_name(json, "preview");
+		json_raw(json, hit->preview);
+		json_put_text(json, "response", hit->response);
+		json_put_text(json, "refusal", hit->refusal);
+		json_put_text(json, "difference", hit->difference);
+		json_put_text(json, "reference", hit->reference);
+		json_put_text(json, "result_of", str_from(hit->owner.id));
 		json_close_object(json);
-		arena_fini(&state->mem);
-		api_json_end(call, 200, &state->body);
-		return;
 	}
-	json_open_object(json);
-	json_name(json, "preview");
-	json_raw(json, hit->preview);
-	json_put_text(json, "response", hit->response);
-	json_put_text(json, "refusal", hit->refusal);
-	json_put_text(json, "difference", hit->difference);
-	json_put_text(json, "reference", hit->reference);
-	arena_init(&state->step, INT32_MAX);
-	if (!hit->response.len || !hit->reference.len) {
-		end_hit(call, NULL);
-		return;
-	}
-	call->command = (struct store_command){.kind = STORE_LIST,
-					       .page.limit = OWNERS_MAX,
-					       .list.filter_reference = hit->reference};
-	api_ask_in(call, &state->step, owners_listed);
+	json_close_array(json);
+	json_close_object(json);
+	arena_fini(&state->mem);
+	api_json_end(call, 200, &state->body);
 }
 
 static void searched(void *owner, const struct probe_report *report)
@@ -152,23 +159,16 @@ static void searched(void *owner, const struct probe_report *report)
 	}
 	arena_init(&state->mem, INT32_MAX);
 	api_json_begin(json, &state->body);
-	for (size_t i = 0; i < hits->count; i++) {
-		const struct hit hit = judge_hit(call, hits->responses[i]);
-		size_t at = i;
-
-		for (; at && state->hits[at - 1].rank < hit.rank; at--)
-			state->hits[at] = state->hits[at - 1];
-		state->hits[at] = hit;
-	}
 	json_open_object(json);
 	json_put_integer(json, "epoch", state->found.operation.epoch);
+	json_pair(json, "revision", str_from(state->found.find.revision));
 	json_pair(json, "target", masked_target(call, report->target));
 	json_put_integer(json, "status", report->status);
 	json_put_boolean(json, "failed", hits->has_failed);
 	json_put_text(json, "note", str_from(report->why));
 	json_put_integer(json, "omitted", (int64_t)hits->omitted);
 	json_put_array(json, "hits");
-	write_next_hit(call);
+	judge_next(call);
 }
 
 static void found(struct store_command *command)

@@ -9,12 +9,16 @@
 #include "admin/api/decision.h"
 
 #include "base/err.h"
+#include "core/rules/inquiry.h"
 #include "core/rules/response.h"
+#include "core/text.h"
 #include "gate/policy.h"
 #include "gate/project.h"
 #include "gate/upstream/job.h"
+#include "gate/view/difference.h"
 
 enum { TEXT_MAX = 2000 }; /* bytes of a reason, and of a reference */
+enum { CHANGES_NAMED = 8 };
 
 static const char *const verbs[] = {
 	[DECISION_CANCEL] = "cancel",	  [DECISION_RESOLVE] = "resolve",
@@ -160,6 +164,34 @@ static void name_budget(const struct settings *settings, const struct store_comm
 			    reference, out_opens);
 }
 
+/* It names fields but no values, because clients and auditors read the history. */
+static struct str name_changes(const struct decision *decision, const struct store_operation *write,
+			       struct arena *mem)
+{
+	struct str names = STR("");
+	const struct json_value *changes;
+	struct json_writer json;
+	struct buf out;
+
+	buf_init(&out, INT32_MAX);
+	json_writer_init(&json, &out);
+	difference_json(&json, response_json(STR(""), write->answer.body, mem, NULL),
+			response_json(STR(""), decision->answer.body, mem, NULL), mem);
+	changes = response_json(STR(""), text_take(&out, mem), mem, NULL);
+	for (size_t i = 0; changes && i < changes->array.count && i <= CHANGES_NAMED; i++) {
+		struct str path = json_member_str(changes->array.items[i], "path");
+
+		names = arena_printf(mem, "%.*s, %s%.*s", STR_ARG(names), i ? "" : "changing ",
+				     STR_ARG(i == CHANGES_NAMED ? STR("and more")
+					     : path.len		? inquiry_show(path, mem)
+								: STR("its body")));
+	}
+	if (write->reference.len && !str_equal(write->reference, decision->reference))
+		names = arena_printf(mem, "%.*s (its reference was %.*s)", STR_ARG(names),
+				     STR_ARG(write->reference));
+	return names;
+}
+
 const char *decision_replace(struct decision *decision, const struct settings *settings,
 			     const struct store_command *found)
 {
@@ -177,6 +209,7 @@ const char *decision_replace(struct decision *decision, const struct settings *s
 	if (!decision->reference.len && !str_contains(write->answer.body, write->reference))
 		decision->reference = write->reference;
 	decision->kind = DECISION_REPLACE;
+	decision->changes = name_changes(decision, write, found->mem);
 	decision->replaced.digest = write->answer.digest;
 	name_budget(settings, found, old.budget_id, &decision->replaced.budgets[0]);
 	name_budget(settings, found, write->reference, &decision->replaced.budgets[1]);
@@ -196,12 +229,18 @@ static void keep(const struct settings *settings, const struct store_command *fo
 		taken_ms > policy.retention_ms ? taken_ms : policy.retention_ms;
 }
 
-/* A decision that leaves the state as it is. */
+/* The decisions that are no STORE_MOVE. They leave the state as it is. */
+static const enum store_kind interventions[] = {[DECISION_RELEASE] = STORE_RELEASE,
+						[DECISION_ERASE] = STORE_ERASE_OPERATION,
+						[DECISION_FREE_KEY] = STORE_PERMIT,
+						[DECISION_REPEAT] = STORE_PERMIT};
+
 static struct store_command intervention_of(const struct decision *decision,
 					    const struct store_operation *operation)
 {
 	return (struct store_command){
-		.kind = decision->kind == DECISION_ERASE ? STORE_ERASE_OPERATION : STORE_RELEASE,
+		.kind = interventions[decision->kind],
+		.frees_key = decision->kind == DECISION_FREE_KEY,
 		.operation =
 			{
 				.id = operation->id,
@@ -265,25 +304,24 @@ static struct store_command move_of(const struct decision *decision,
 /* What was done, as the history begins with it. */
 static const char *deed_of(const struct decision *decision)
 {
-	if (decision->kind == DECISION_RELEASE)
-		return "released its lock";
+	static const char *const deeds[] = {
+		[DECISION_RELEASE] = "released its lock",
+		[DECISION_SEND] = "queued it again",
+		[DECISION_STOP] = "stopped the gateway from sending it",
+		[DECISION_DISMISS] = "dismissed",
+		[DECISION_ERASE] = "erased its stored values",
+		[DECISION_REFERENCE] = "added the reference",
+		[DECISION_RESPONSE] = "added the response",
+		[DECISION_REPLACE] = "replaced the response",
+		[DECISION_FREE_KEY] = "freed its business key",
+		[DECISION_REPEAT] = "allowed a repeat",
+	};
+
+	if (deeds[decision->kind])
+		return deeds[decision->kind];
 	if (decision->kind == DECISION_CANCEL)
 		return decision->blocks_retries ? "cancelled, and is not to be sent again"
 						: "cancelled";
-	if (decision->kind == DECISION_SEND)
-		return "queued it again";
-	if (decision->kind == DECISION_STOP)
-		return "stopped the gateway from sending it";
-	if (decision->kind == DECISION_DISMISS)
-		return "dismissed";
-	if (decision->kind == DECISION_ERASE)
-		return "erased its stored values";
-	if (decision->kind == DECISION_REFERENCE)
-		return "added the reference";
-	if (decision->kind == DECISION_RESPONSE)
-		return "added the response";
-	if (decision->kind == DECISION_REPLACE)
-		return "replaced the response";
 	if (decision->starts_job)
 		return "resolved: it started a job, which has not finished";
 	if (decision->has_happened)
@@ -295,11 +333,12 @@ static const char *deed_of(const struct decision *decision)
 /* What an attempt would be told that came upon it now. */
 static enum outcome outcome_of(const struct decision *decision, enum operation_state state)
 {
-	if (decision->kind == DECISION_RELEASE || decision->kind == DECISION_STOP)
+	if (decision->kind == DECISION_RELEASE || decision->kind == DECISION_STOP ||
+	    (decision->kind == DECISION_REPEAT && state == STATE_UNKNOWN))
 		return state == STATE_UNKNOWN ? OUTCOME_UNKNOWN : OUTCOME_RUNNING;
 	if (decision->kind == DECISION_SEND)
 		return OUTCOME_QUEUED;
-	if (decision->kind == DECISION_ERASE && state == STATE_COMPLETED)
+	if (interventions[decision->kind] && state == STATE_COMPLETED)
 		return OUTCOME_CREATED;
 	switch (event_of(decision)) {
 	case EVENT_FOUND_DONE:
@@ -316,7 +355,9 @@ static enum outcome outcome_of(const struct decision *decision, enum operation_s
 static struct store_attempt attempt_of(const struct decision *decision, enum operation_state state,
 				       int64_t now_ms, struct arena *mem)
 {
-	struct str note = arena_printf(mem, "%s; %.*s", deed_of(decision), STR_ARG(decision->why));
+	struct str note =
+		arena_printf(mem, "%s%.*s%s%.*s", deed_of(decision), STR_ARG(decision->changes),
+			     decision->why.len ? "; " : "", STR_ARG(decision->why));
 
 	return (struct store_attempt){
 		.at_ms = now_ms,
@@ -335,8 +376,7 @@ void decision_command(const struct decision *decision, const struct settings *se
 {
 	const struct store_operation *operation = &found->operation;
 
-	*out_command = decision->kind == DECISION_RELEASE || decision->kind == DECISION_ERASE
-			       ? intervention_of(decision, operation)
-			       : move_of(decision, settings, found, now_ms);
+	*out_command = interventions[decision->kind] ? intervention_of(decision, operation)
+						     : move_of(decision, settings, found, now_ms);
 	out_command->attempt = attempt_of(decision, operation->state, now_ms, mem);
 }

@@ -25,6 +25,16 @@ enum decision_kind {
 	DECISION_ERASE,	    /* the stored values of a finished one */
 	DECISION_STOP,	    /* to cancel the gateway's own sending of one that may have been made */
 	DECISION_DISMISS,   /* one that has ended unmade, from the list for operators */
+	DECISION_FREE_KEY,  /* the business key of a finished one */
+	DECISION_REPEAT,    /* to end the hold of a version 1 write */
+};
+
+/* The finished write whose result a response is too. */
+struct result_owner {
+	char id[OPERATION_ID_TEXT + 1]; /* empty: there is none */
+	struct str sentence;
+	bool is_certain; /* otherwise its path or account differs, and IDs may be numbered by those
+			  */
 };
 
 struct decision {
@@ -45,13 +55,17 @@ struct decision {
 	struct str budget_id;		   /* the one that `answer` names; or empty */
 	bool starts_job;		   /* `answer` shows a job without a final state */
 	struct str job_state;		   /* of that job; or empty */
+	struct str result_id;		   /* the upstream's ID in `answer`, perhaps guessed */
+	bool stores_no_id;		   /* its action has no references to search */
 	struct store_replacement replaced; /* decision_replace() */
+	struct str changes;		   /* likewise, as a phrase for the history */
 
 	/* decision_compare_response() */
 	struct str difference; /* a sentence on the fields that contradict the request; or empty */
 	bool is_recognised; /* it has the marker, the business key or a telling value of the request
 			     */
 	size_t shared;	    /* values that it has in common with the request */
+	struct result_owner owner; /* if `difference` is about that */
 };
 
 /* Its verb: "cancel", "resolve", "release", "reference", "response", "send" and so on. */
@@ -77,6 +91,10 @@ const char *decision_read_response(struct decision *decision, const struct actio
  */
 const char *decision_compare_response(struct decision *decision, const struct settings *settings,
 				      const struct store_command *found, struct str business_key);
+
+/* `list` is the result of api_list_owners(). */
+struct result_owner decision_find_owner(const struct store_operation *write, struct str id,
+					const struct store_list *list, struct arena *mem);
 
 /* The result in `body`, without the envelope of MCP or JSON-RPC. NULL unless it is JSON. */
 const struct json_value *decision_result_of(bool is_tool_call, struct str body, struct arena *mem);

@@ -16,7 +16,7 @@ static const char *const prefixes[LOCKS_PARTS] = {
 	[LOCKS_AWAITED] = "waiting-",
 };
 
-static void write_holder(struct json_writer *json, const struct store_lock *lock)
+static void write_holder(struct json_writer *json, const struct store_lock *lock, bool is_own)
 {
 	json_name(json, "holder");
 	if (!lock->is_held) {
@@ -24,8 +24,12 @@ static void write_holder(struct json_writer *json, const struct store_lock *lock
 		return;
 	}
 	json_open_object(json);
-	operation_id_json(json, "id", &lock->holder);
-	json_put_c_text(json, "state", operation_state_name(lock->holder_state));
+	if (is_own)
+		operation_id_json(json, "id", &lock->holder);
+	else
+		json_put_text(json, "id", STR(""));
+	json_put_text(json, "state",
+		      str_from(is_own ? operation_state_name(lock->holder_state) : ""));
 	json_put_time(json, "since", lock->since_ms);
 	json_close_object(json);
 }
@@ -39,14 +43,17 @@ static void write_waiters(struct json_writer *json, const struct store_lock *loc
 	json_close_array(json);
 }
 
-static void write_lock(struct json_writer *json, const struct store_lock *lock)
+/* An account that waits for another's lock learns nothing of its owner. */
+static void write_lock(struct json_writer *json, const struct store_lock *lock, struct str scope)
 {
+	bool is_own = !scope.len || str_equal(scope, lock->account);
+
 	json_open_object(json);
 	json_pair(json, "name", lock->name);
-	json_pair(json, "account", lock->account);
+	json_put_text(json, "account", is_own ? lock->account : STR(""));
 	json_put_integer(json, "version", (int64_t)lock->version);
 	json_put_integer(json, "fence", (int64_t)lock->fence);
-	write_holder(json, lock);
+	write_holder(json, lock, is_own);
 	write_waiters(json, lock);
 	json_close_object(json);
 }
@@ -66,7 +73,7 @@ void locks_json(struct json_writer *json, const struct store_command *command,
 	json_put_array(json, "locks");
 	for (size_t i = 0; i < command->locks.lock_count; i++) {
 		if (is_wanted(&command->locks.locks[i], filter))
-			write_lock(json, &command->locks.locks[i]);
+			write_lock(json, &command->locks.locks[i], command->page.filter_account);
 	}
 	json_close_array(json);
 	list_next_json(json, goes_on ? &command->page.next_before : NULL,

@@ -160,11 +160,17 @@ const char *decision_read_response(struct decision *decision, const struct actio
 	hash_bytes(answer->body.at, answer->body.len, &answer->digest);
 	if (!wrong && action && !is_tool_call)
 		response_read(action, STR(""), answer->body, mem, &facts);
+	decision->stores_no_id =
+		!facts.reference.len &&
+		(action ? !default_reference_applies(&(struct policy){.action = action})
+			: operation->action.len);
+	decision->result_id =
+		facts.reference.len || wrong
+			? facts.reference
+			: default_reference_of_hit(operation->path, answer->body, mem);
 	/* An amendment's reference must be unique, which a guess need not be. */
-	if (!wrong && (is_replacement || operation->state != STATE_COMPLETED) &&
-	    default_reference_applies(&(struct policy){.action = action}) &&
-	    (action || !operation->action.len))
-		facts.reference = default_reference_of_hit(operation->path, answer->body, mem);
+	if (!decision->stores_no_id && (is_replacement || operation->state != STATE_COMPLETED))
+		facts.reference = decision->result_id;
 	if (!decision->reference.len && (is_replacement || !operation->reference.len))
 		decision->reference = facts.reference;
 	decision->budget_id = facts.budget_id;
@@ -174,6 +180,43 @@ const char *decision_read_response(struct decision *decision, const struct actio
 		wrong = follow_job(decision, action, operation, &facts);
 	return response_shows_failure(&facts) ? "The action counts this response as a failure."
 					      : wrong;
+}
+
+/* Equal writes find the same record, though only one of them made it. */
+struct result_owner decision_find_owner(const struct store_operation *write, struct str id,
+					const struct store_list *list, struct arena *mem)
+{
+	struct str path = write->path, segment;
+	struct result_owner owner = {0};
+
+	while (str_split(&path, '/', &segment)) {
+		if (str_equal(segment, id)) /* every edit of an item has its ID */
+			return owner;
+	}
+	for (size_t i = 0; i < list->found_count && !owner.is_certain; i++) {
+		const struct store_operation *other = &list->found[i];
+		bool has_path = str_equal(other->path, write->path);
+
+		if (!record_is_done(other) || operation_id_equal(&other->id, &write->id) ||
+		    !str_equal(other->upstream, write->upstream) ||
+		    !(has_path || (write->action.len && str_equal(other->action, write->action))))
+			continue;
+		if (list->with_responses &&
+		    !(str_contains(other->answer.body, id) &&
+		      str_equal(id,
+				default_reference_of_hit(other->path, other->answer.body, mem))))
+			continue;
+		operation_id_write(&other->id, owner.id);
+		owner.is_certain = has_path && (list->with_responses ||
+						(str_equal(other->account, write->account) &&
+						 other->tenant == write->tenant));
+		owner.sentence =
+			arena_printf(mem, "The response %s the result of %s.",
+				     owner.is_certain ? "is already" : "has the ID of", owner.id);
+	}
+	if (owner.id[0] && !owner.sentence.at)
+		owner.sentence = STR("The response is another operation's result.");
+	return owner;
 }
 
 const struct json_value *decision_result_of(bool is_tool_call, struct str body, struct arena *mem)

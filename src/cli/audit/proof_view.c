@@ -52,6 +52,14 @@ static void add_item(void *state, const struct json_value *item)
 	terminal_append(out, reference);
 	buf_append_str(out, other_key.len ? STR("  key ") : STR(""));
 	terminal_append(out, other_key);
+	if (op_member(entry, "role") ||
+	    (op_member(entry, "credential") && !op_is(entry, "by", "caller"))) {
+		buf_append_str(out, STR("  by "));
+		terminal_append(
+			out, audit_member(entry, op_member(entry, "answerer") ? "answerer" : "by"));
+		buf_append_str(out, op_member(entry, "reason") ? STR(": ") : STR(""));
+		terminal_append(out, audit_member(entry, "reason"));
+	}
 	buf_append_byte(out, '\n');
 }
 

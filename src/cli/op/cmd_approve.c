@@ -113,14 +113,18 @@ static int ask_person(void)
 	return r;
 }
 
-static void write_body(struct admin_client *client, const char *why, struct buf *body)
+static void write_body(struct admin_client *client, const char *why, bool was_shown,
+		       struct buf *body)
 {
+	struct str revision = json_str_at(client->json, STR("/operation/revision"));
 	struct json_writer writer;
 
 	json_begin_object(&writer, body, BODY_MAX);
 	json_pair(&writer, "fingerprint",
 		  op_member_text(client->json, "fingerprint", &client->mem));
 	json_pair(&writer, "question", op_member_text(client->json, "question", &client->mem));
+	if (was_shown && revision.len)
+		json_pair(&writer, "revision", revision);
 	if (why)
 		json_put_c_text(&writer, "why", why);
 	json_close_object(&writer);
@@ -144,7 +148,7 @@ static int answer(const struct command_call *call, struct admin_client *client, 
 	struct buf body;
 	int r;
 
-	write_body(client, why, &body);
+	write_body(client, why, strcmp(verb, "approve") == 0 && !call->options[APPROVE_YES], &body);
 	if (body.is_spoiled || !target.at)
 		r = command_misused(call->command, "the reason is too long");
 	else

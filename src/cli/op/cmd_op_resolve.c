@@ -611,7 +611,7 @@ static int print_search(struct bulk *bulk, const char *id)
 
 	if (r == EXIT_DONE)
 		admin_print_json(&bulk->client);
-	return r;
+	return r == EXIT_DONE && op_is_true(bulk->client.json, "failed") ? EXIT_NOT_SO : r;
 }
 
 /* Oldest first, or in the order of the operands. */

@@ -63,8 +63,9 @@ bool explanation_is_logged(const struct json_value *stored, const struct json_va
 	int64_t wanted = op_member_number(stored, "attempt_count");
 	bool has_request = false;
 
-	for (size_t i = op_count(kept); i-- > 0 && !op_is(kept->array.items[i], "by", "caller");)
-		wanted--; /* inconclusive probes have no entry */
+	for (size_t i = op_count(kept); i-- > 0 && !op_is(kept->array.items[i], "by", "caller") &&
+					!json_member_str(kept->array.items[i], "credential").len;)
+		wanted--; /* inconclusive probes have no entry; decisions have a credential */
 	for (size_t i = 0; i < op_count(entries); i++)
 		has_request |= op_member_number(entries->array.items[i], "attempt") >= wanted;
 	return has_request && str_equal(audit_member(last, "to"), audit_member(stored, "state")) &&

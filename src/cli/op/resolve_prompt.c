@@ -1,8 +1,8 @@
 /*
  * Shows a write and what each answer will cause, and records the answer.
  *
- * Enter alone never decides. An answer names the attempt that was shown, so it cannot apply to a
- * resend that happened while the operator was reading.
+ * Enter alone never decides. An answer names the revision that was shown, so it cannot apply to a
+ * resend or another decision that happened while the operator was reading.
  */
 #include "cli/op/resolve_prompt.h"
 
@@ -67,8 +67,8 @@ static bool report_change(struct question *question)
 	state = json_member_str(write, "state");
 	is_by_operator = count_decisions(write) > count_decisions(question->write) &&
 			 op_member(write, "decided_by");
-	if (!is_by_operator && resolve_view_offers(write, STR("")) &&
-	    str_equal(state, json_member_str(question->write, "state")))
+	if (str_equal(json_member_str(write, "revision"),
+		      json_member_str(question->write, "revision")))
 		return false;
 	printf("%s It is now %.*s.\nYour answer was not recorded.\n",
 	       is_by_operator ? "Another operator resolved this write first."
@@ -104,6 +104,9 @@ static void begin(struct question *question)
 	buf_clear(&question->body);
 	json_writer_init(&question->json, &question->body);
 	json_open_object(&question->json);
+	if (op_member(question->write, "revision"))
+		json_pair(&question->json, "revision",
+			  json_member_str(question->write, "revision"));
 }
 
 static void begin_resolution(struct question *question, bool has_happened, bool may_retry)
@@ -193,9 +196,10 @@ static void search(struct question *question, struct str text)
 	question->hits = NULL;
 	if (!text.len || resolve_prompt_search(prompt->client, question->id, text) != EXIT_DONE)
 		return;
-	prompt->last_search = text;
-	if (!op_is_true(prompt->client->json, "failed"))
+	if (!op_is_true(prompt->client->json, "failed")) {
+		prompt->last_search = text;
 		question->hits = op_member(prompt->client->json, "hits");
+	}
 	buf_init(&out, OUTPUT_MAX);
 	resolve_view_hits(prompt->client->json, question->mem, &out);
 	question->is_uncompared = !prompt->is_dry_run && is_uncompared(question);
@@ -247,8 +251,7 @@ static bool pick(struct question *question, const struct json_value *hit)
 
 	begin_resolution(question, true, false);
 	json_pair(&question->json, "response", json_member_str(hit, "response"));
-	if (!record_response(question, json_member_str(hit, "difference"),
-			     json_member_str(hit, "result_of").len ? NULL : "picked from a search"))
+	if (!record_response(question, json_member_str(hit, "difference"), "picked from a search"))
 		return false;
 	buf_init(&out, OUTPUT_MAX);
 	if (question->is_uncompared)

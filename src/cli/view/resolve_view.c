@@ -229,8 +229,6 @@ void resolve_view_hits(const struct json_value *result, struct arena *mem, struc
 		if (i < usable) {
 			append_hit(hit, arena_printf(mem, "%zu", i + 1), out);
 			append_sentence(out, "     ", json_member_str(hit, "difference"), "");
-			append_sentence(out, "     This is already the result of ",
-					json_member_str(hit, "result_of"), ".");
 		} else if (json_member_str(hit, "response").len) {
 			omitted++;
 		} else if (refused++ < REFUSED_SHOWN && !usable) {

@@ -7,6 +7,7 @@
  * not made.
  */
 #include "gate/background/errand.h"
+#include "gate/preview/preview.h"
 
 #include "base/err.h"
 #include "core/rules/downstream_key.h"
@@ -552,6 +553,10 @@ static void settle(struct errand *errand)
 		forward_settlement(&errand->forward, errand->operation->account, command);
 	if (!errand->is_forwarded || errand->forward.event != errand->event)
 		fill_own(errand, command);
+	if (errand->event == EVENT_REFUSED || errand->event == EVENT_LOST_SIGHT)
+		command->move.preview =
+			preview_stored(errand->policy.settings, errand->policy.action,
+				       errand->operation, errand->request, command->mem);
 	if (errand->stop)
 		command->operation.reason = errand->reason;
 	if (is_duplicate(errand) && !command->operation.reason.len)

@@ -254,7 +254,7 @@ const char *operator_search_read(struct operator_search *search, const struct as
 	const struct json_value *value;
 	struct str note;
 
-	search->hits.has_failed = ask->status != 404;
+	search->hits.has_failed = true;
 	if (!ask->found_body.at)
 		return ask->why;
 	if (ask->status / 100 != 2)
@@ -271,8 +271,8 @@ const char *operator_search_read(struct operator_search *search, const struct as
 		    !add_listed(search, ask, value, ENVELOPES_MAX) ||
 		    repeats_request(search, value, ask->mem))
 			add_hit(search, ask, value);
-	} else if (value) {
-		add_listed(search, ask, value, 0);
+	} else if (!value || !add_listed(search, ask, value, 0)) {
+		return "The upstream returned neither a list of records nor a record.";
 	}
 	search->hits.has_failed = false;
 	if (!ask->unknown_parameter.len)

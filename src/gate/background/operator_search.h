@@ -11,7 +11,7 @@ struct search_hits {
 	struct str responses[SEARCH_HITS_MAX]; /* as an operator supplies them */
 	size_t count;
 	size_t omitted;	 /* hits beyond those */
-	bool has_failed; /* no readable response, or an error other than 404 */
+	bool has_failed; /* no 2xx response with a list or a record */
 };
 
 struct operator_search {

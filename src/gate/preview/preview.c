@@ -3,6 +3,7 @@
 
 #include "core/rules/approval.h"
 #include "core/rules/tool_call.h"
+#include "core/text.h"
 #include "gate/caller/carriers.h"
 #include "gate/caller/header_roles.h"
 #include "gate/caller/names.h"
@@ -102,6 +103,20 @@ void preview_request(const struct settings *settings, const struct action *actio
 	put_scratch(&preview, "target");
 	write_headers(&preview, is_tool_call ? STR("") : request->headers); /* those are internal */
 	end_with_body(&preview, request->headers, &body, request->body.len);
+}
+
+struct str preview_stored(const struct settings *settings, const struct action *action,
+			  const struct store_operation *write, const struct store_request *request,
+			  struct arena *mem)
+{
+	struct buf out;
+
+	/* Without its action, the secret fields are not known. */
+	if (!settings->preview.requests || !request->method.len || (write->action.len && !action))
+		return STR("");
+	buf_init(&out, PREVIEW_MAX);
+	preview_request(settings, action, request, "request", &out);
+	return text_take(&out, mem);
 }
 
 void preview_response(const struct settings *settings, const struct action *action,

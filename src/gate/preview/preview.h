@@ -25,7 +25,12 @@ enum {
 void preview_request(const struct settings *settings, const struct action *action,
 		     const struct store_request *request, const char *source, struct buf *out);
 
-/* The same for a response, with `status`. */
+/* That of a stored request, in `mem`. Empty if there is none, or if previews are off. */
+struct str preview_stored(const struct settings *settings, const struct action *action,
+			  const struct store_operation *write, const struct store_request *request,
+			  struct arena *mem);
+
+/* As preview_request(), for a response, with `status`. */
 void preview_response(const struct settings *settings, const struct action *action,
 		      const struct store_answer *response, struct buf *out);
 

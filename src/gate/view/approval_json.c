@@ -37,6 +37,7 @@ struct telling {
 	const struct settings *settings;
 	const struct json_value *shown; /* NULL: it cannot be read */
 	enum viewer viewer;
+	const struct caller *caller;
 	struct arena *mem;
 };
 
@@ -330,10 +331,11 @@ static void write_amounts_in(struct json_writer *json, const struct action_field
 }
 
 /* The money fields of `command` as people read them, by JSON pointer: {"/amount": "31.50 EUR"}. */
-static void write_amounts(struct json_writer *json, const struct telling *telling)
+static void write_amounts(struct json_writer *json, const struct telling *telling,
+			  const struct json_value *shown)
 {
 	const struct action *action = operation_action(telling->settings, telling->operation);
-	const struct json_value *command = approval_part(telling->shown, "command");
+	const struct json_value *command = approval_part(shown, "command");
 
 	json_name(json, "amounts");
 	if (telling->viewer == VIEWER_AUDITOR) {
@@ -408,6 +410,13 @@ static void write_asker(struct json_writer *json, const struct telling *telling)
 	json_close_object(json);
 }
 
+bool approval_may_decide(const struct action *action, const struct caller *caller)
+{
+	return role_may(caller->role, POWER_DECIDE) &&
+	       (!action || !action->approval.is_declared ||
+		approval_may_answer(&action->approval, caller));
+}
+
 static void write_body(struct json_writer *json, struct telling *telling)
 {
 	const struct store_approval *approval = telling->approval;
@@ -418,12 +427,16 @@ static void write_body(struct json_writer *json, struct telling *telling)
 	json_put_c_text(json, "state", approval_stand_name(approval->stand));
 	write_destination(json, telling);
 	write_shown(json, telling);
-	write_amounts(json, telling);
+	write_amounts(json, telling, telling->shown);
 	member_value(json, "sent", approval_part(telling->shown, "sent"), telling->mem);
 	write_preview(json, telling);
 	marker_member_json(json, telling->operation);
 	json_put_hex(json, "fingerprint", telling->operation->fingerprint.bytes, HASH_SIZE);
 	json_put_hex(json, "question", approval->policy.bytes, HASH_SIZE);
+	json_put_boolean(
+		json, "may_decide",
+		approval_may_decide(operation_action(telling->settings, telling->operation),
+				    telling->caller));
 	write_asker(json, telling);
 	write_standing(json, approval);
 	write_answers(json, approval, telling->mem);
@@ -489,6 +502,7 @@ static void write_previous(struct json_writer *json, const struct telling *telli
 		operation_id_json(json, "operation", &store_found(find)->previous);
 		json_put_time(json, "at", store_found(find)->previous_ms);
 		member_value(json, "command", approval_part(then, "command"), telling->mem);
+		write_amounts(json, telling, then);
 		json_put_boolean(json, "related", is_related(telling, then));
 		json_close_object(json);
 	} else {
@@ -527,10 +541,12 @@ static void write_identical(struct json_writer *json, const struct store_identic
 }
 
 void approval_found_json(struct json_writer *json, const struct store_command *find,
-			 const struct settings *settings, int64_t now_ms, enum viewer viewer)
+			 const struct settings *settings, int64_t now_ms,
+			 const struct caller *caller)
 {
 	struct telling telling = {
-		.viewer = viewer,
+		.viewer = viewer_of(caller),
+		.caller = caller,
 		.operation = &find->operation,
 		.approval = &find->approval,
 		.find = find,
@@ -540,7 +556,7 @@ void approval_found_json(struct json_writer *json, const struct store_command *f
 
 	json_open_object(json);
 	json_name(json, "operation");
-	operation_found_json(json, find, settings, now_ms, viewer);
+	operation_found_json(json, find, settings, now_ms, telling.viewer);
 	write_body(json, &telling);
 	json_put_integer(json, "alike", (int64_t)store_found(find)->alike_count);
 	json_put_array(json, "alike_ids");
@@ -579,12 +595,13 @@ static void write_alike(struct json_writer *json, const struct store_command *li
 
 /* Each in memory of its own: together they have more values than one request may. */
 static void write_item(struct json_writer *json, const struct store_command *list, size_t i,
-		       const struct gate *gate, enum viewer viewer)
+		       const struct gate *gate, const struct caller *caller)
 {
 	const struct settings *settings = gate_settings_of(gate, &list->list.found[i]);
 	struct arena mem;
 	struct telling telling = {
-		.viewer = viewer,
+		.viewer = viewer_of(caller),
+		.caller = caller,
 		.operation = &list->list.found[i],
 		.approval = &list->list.approvals[i],
 		.settings = settings,
@@ -595,7 +612,8 @@ static void write_item(struct json_writer *json, const struct store_command *lis
 
 	json_open_object(json);
 	json_name(json, "operation");
-	operation_listed_json(json, telling.operation, settings, env_wall_ms(gate->env), viewer);
+	operation_listed_json(json, telling.operation, settings, env_wall_ms(gate->env),
+			      telling.viewer);
 	write_body(json, &telling);
 	write_alike(json, list, i);
 	json_close_object(json);
@@ -605,12 +623,12 @@ static void write_item(struct json_writer *json, const struct store_command *lis
 const char *const approval_cursor_prefixes[APPROVAL_CURSOR_PARTS] = {"", "past-"};
 
 void approval_list_json(struct json_writer *json, const struct store_command *list,
-			const struct gate *gate, enum viewer viewer)
+			const struct gate *gate, const struct caller *caller)
 {
 	json_open_object(json);
 	json_put_array(json, "approvals");
 	for (size_t i = 0; i < list->list.found_count; i++)
-		write_item(json, list, i, gate, viewer);
+		write_item(json, list, i, gate, caller);
 	json_close_array(json);
 	list_next_json(json, list->page.has_more ? &list->page.next_before : NULL,
 		       approval_cursor_prefixes[list->list.is_past]);

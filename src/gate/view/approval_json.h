@@ -42,7 +42,11 @@ void approval_earlier_json(struct json_writer *json, const struct store_command 
  * other now.
  */
 void approval_found_json(struct json_writer *json, const struct store_command *find,
-			 const struct settings *settings, int64_t now_ms, enum viewer viewer);
+			 const struct settings *settings, int64_t now_ms,
+			 const struct caller *caller);
+
+/* If the action no longer needs approval, or is NULL, the role is enough. */
+bool approval_may_decide(const struct action *action, const struct caller *caller);
 
 /* What a cursor begins with, by whether it is past those that wait (store_command.is_past). */
 enum { APPROVAL_CURSOR_PARTS = 2 };
@@ -53,6 +57,6 @@ extern const char *const approval_cursor_prefixes[APPROVAL_CURSOR_PARTS];
  * wait, those on the same page are told (alike, alike_ids); what was last time is not.
  */
 void approval_list_json(struct json_writer *json, const struct store_command *list,
-			const struct gate *gate, enum viewer viewer);
+			const struct gate *gate, const struct caller *caller);
 
 #endif

@@ -263,6 +263,8 @@ static void write_lock(struct json_writer *json, const struct store_rule_view *v
 	json_put_text(json, "name", view->lock_name);
 	json_put_boolean(json, "holds", view->holds_lock);
 	json_put_boolean(json, "waits", view->waits_for_lock);
+	if (view->lock_waiters)
+		json_put_integer(json, "waiting", view->lock_waiters);
 	json_name(json, "holder");
 	operation_id_write(&view->holder, holder);
 	json_text(json, memcmp(&view->holder, &nobody, sizeof(nobody)) ? holder : NULL);
@@ -401,6 +403,8 @@ static void write_for_operator(struct json_writer *json, const struct telling *t
 	write_task(json, telling);
 	if (operation->has_declared_key)
 		write_unique_per(json, telling);
+	if (telling->find)
+		json_pair(json, "revision", str_from(store_found(telling->find)->revision));
 	json_put_integer(json, "forwarded", operation->forwarded);
 	json_put_integer(json, "stopped", operation->stopped);
 	if (warning)

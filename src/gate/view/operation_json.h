@@ -17,6 +17,12 @@ enum viewer {
 	VIEWER_APPROVER, /* or an operator */
 };
 
+/* Only a role that can approve a request sees its body and fields. */
+static inline enum viewer viewer_of(const struct caller *caller)
+{
+	return role_may(caller->role, POWER_DECIDE) ? VIEWER_APPROVER : VIEWER_AUDITOR;
+}
+
 /*
  * The object, without attempts and response. A caller's lacks the account, and has `retry`.
  * `settings` are the operation's, and `now_ms` is the Unix time.

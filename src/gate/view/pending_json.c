@@ -42,6 +42,10 @@ static const char *const stalls[] = {
 		"another write took its lock after a 401, and its client has not retried",
 };
 
+static const enum next_stall obstacles[] = {[OBSTACLE_DORMANT] = STALL_DORMANT,
+					    [OBSTACLE_NO_UPSTREAM] = STALL_NO_UPSTREAM,
+					    [OBSTACLE_DISCONNECTED] = STALL_DISCONNECTED};
+
 /* A reader may expect the gateway to send such a write, so `false` is worth saying. */
 static bool is_or_was_the_gateways(const struct store_operation *operation)
 {
@@ -129,6 +133,8 @@ void operator_members_json(struct json_writer *json, const struct store_operatio
 {
 	if (next->step || operation_is_open(operation->state))
 		write_step(json, operation, next);
+	if (operation->obstacle && (next->step == NEXT_APPROVER || next->step == NEXT_DISPATCH))
+		json_pair(json, "obstacle", str_from(stalls[obstacles[operation->obstacle]]));
 	if (!next->remedies)
 		return;
 	json_put_array(json, "remedies");

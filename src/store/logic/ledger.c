@@ -96,14 +96,29 @@ static int claim(struct ledger *ledger, struct store_command *command)
 	return command->claim.declared ? r : ledger_check_preview(ledger, command, r);
 }
 
+static int permit(struct ledger *ledger, struct store_command *command)
+{
+	int r = command->frees_key ? freed_keys_add(ledger, command)
+				   : remembered_permit(ledger, command);
+
+	if (r == 0)
+		r = ledger_count_attempts(ledger, command->record);
+	if (r == 0)
+		r = ledger_record_attempt(ledger, command->record, &command->attempt);
+	return r == 0 ? ledger_say_permitted(ledger, command, command->record) : r;
+}
+
 int ledger_carry_out(struct ledger *ledger, struct store_command *command)
 {
+	int r = command->revision.at ? ledger_check_revision(ledger, command) : 0;
+
+	if (r != 0)
+		return r;
 	switch (command->kind) {
 	case STORE_CLAIM:
 		return claim(ledger, command);
 	case STORE_PERMIT:
-		return command->frees_key ? freed_keys_add(ledger, command)
-					  : remembered_permit(ledger, command);
+		return permit(ledger, command);
 	case STORE_FIND:
 		return ledger_find(ledger, command, NULL);
 	case STORE_SETTLE:

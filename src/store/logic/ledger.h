@@ -244,7 +244,7 @@ bool ledger_survey_add(struct ledger *ledger, struct store_survey *survey,
 		       const struct store_operation *record);
 
 /* ledger_preview.c */
-/* Does nothing if `preview` is empty or `record` is not unknown. */
+/* Does nothing if `preview` is empty or `record` is neither unknown nor unfinished. */
 [[nodiscard]] int ledger_put_preview(struct ledger *ledger, const struct store_operation *record,
 				     struct str preview);
 [[nodiscard]] int ledger_preview(struct ledger *ledger, const struct store_command *command);
@@ -352,6 +352,8 @@ struct vault_place summary_place(int64_t op);
 				       struct store_operation *row, bool is_sealed);
 /* Appends an operation to the page of a STORE_LIST, unless it is gone. */
 [[nodiscard]] int ledger_list_add(struct ledger *ledger, struct store_command *command, int64_t op);
+/* For a command with a revision, in its transaction. 0, STORE_ABSENT or STORE_CHANGED. */
+[[nodiscard]] int ledger_check_revision(struct ledger *ledger, const struct store_command *command);
 /* `out_changes`: as in ledger_renew_credentials(). */
 [[nodiscard]] int ledger_find(struct ledger *ledger, struct store_command *command,
 			      bool *out_changes);
@@ -433,6 +435,8 @@ struct ledger_said {
 				      const struct store_operation *record);
 [[nodiscard]] int ledger_say_stopped(struct ledger *ledger, const struct store_command *command,
 				     const struct store_operation *record);
+[[nodiscard]] int ledger_say_permitted(struct ledger *ledger, const struct store_command *command,
+				       const struct store_operation *record);
 [[nodiscard]] int ledger_say_erased(struct ledger *ledger, const struct store_command *command,
 				    const struct store_operation *record);
 [[nodiscard]] int ledger_say_amended(struct ledger *ledger, const struct store_command *command,

@@ -124,7 +124,8 @@ static void tell_events(struct teller *teller, const struct ledger_said *said)
 	json_close_array(&teller->json);
 }
 
-static void tell_operation(struct teller *teller, const struct store_operation *operation)
+static void tell_operation(struct teller *teller, const struct store_operation *operation,
+			   bool is_subject)
 {
 	char id[OPERATION_ID_TEXT + 1];
 	struct masked_path room;
@@ -132,6 +133,7 @@ static void tell_operation(struct teller *teller, const struct store_operation *
 	if (id_op(&operation->id)) {
 		operation_id_write(&operation->id, id);
 		tell_text(teller, "operation", str_of(id, OPERATION_ID_TEXT));
+		tell_text(teller, "subject", str_of(id, is_subject ? OPERATION_ID_TEXT : 0));
 	}
 	tell_text(teller, "account", operation->account);
 	tell_text(teller, "token", operation->token);
@@ -230,7 +232,7 @@ static void tell_duplicates(struct json_writer *json, const struct store_repeats
 
 static void tell_change(struct teller *teller, const struct ledger_said *said)
 {
-	tell_operation(teller, said->operation);
+	tell_operation(teller, said->operation, said->type == ENTRY_ADMINISTRATION);
 	if (said->summary)
 		tell_hash(teller, "summary_digest", said->summary);
 	tell_move(teller, said);
@@ -256,6 +258,8 @@ static void tell_administration(struct teller *teller,
 				const struct store_administration *administration)
 {
 	tell_text(teller, "subject", administration->subject);
+	if (administration->is_decision)
+		tell_text(teller, "operation", administration->subject);
 	tell_text(teller, "account", administration->account);
 	tell_text(teller, "agent", administration->agent);
 	tell_text(teller, "task", administration->task);
@@ -464,6 +468,13 @@ int ledger_say_stopped(struct ledger *ledger, const struct store_command *comman
 {
 	return say_intervention(ledger, command, record, ENTRY_RESOLUTION,
 				command->move.stops ? "stopped" : "dismissed");
+}
+
+int ledger_say_permitted(struct ledger *ledger, const struct store_command *command,
+			 const struct store_operation *record)
+{
+	return say_intervention(ledger, command, record, ENTRY_ADMINISTRATION,
+				command->frees_key ? "business_key_freed" : "repeat_permitted");
 }
 
 int ledger_say_erased(struct ledger *ledger, const struct store_command *command,

@@ -307,6 +307,54 @@ static int read_earlier_unknown(struct ledger *ledger, struct store_command *com
 	return 0;
 }
 
+/*
+ * Retries and inconclusive probes must not change it. They can push the last decision out of the
+ * history, so what decisions change counts too.
+ */
+static int check_revision(struct store_command *command, const struct store_operation *record)
+{
+	struct store_find *find = &command->find;
+	size_t last = find->attempt_count;
+	struct hasher hasher = hasher_of(record->reference);
+
+	while (last && find->attempts[last - 1].by != ACTOR_OPERATOR)
+		last--;
+	const int64_t facts[] = {record->state,
+				 record->epoch,
+				 last ? record->attempts - (uint32_t)(find->attempt_count - last)
+				      : 0,
+				 record->is_suspended,
+				 record->is_unfinished,
+				 record->job.accepted_ms,
+				 command->view.unique_freed_ms,
+				 record->is_asked ? command->question->asked_ms : 0,
+				 record->is_asked ? command->question->given : 0};
+
+	hasher_add(&hasher, facts, sizeof(facts));
+	hasher_add(&hasher, &record->answer.digest, HASH_SIZE);
+	hex_write(hasher_result(&hasher).bytes, sizeof(find->revision) / 2, find->revision);
+	return command->revision.at && !str_equal(command->revision, str_from(find->revision))
+		       ? STORE_CHANGED
+		       : 0;
+}
+
+int ledger_check_revision(struct ledger *ledger, const struct store_command *command)
+{
+	struct arena mem;
+	struct store_command find = {
+		.kind = STORE_FIND,
+		.mem = &mem,
+		.operation = {command->operation.id, command->operation.account},
+		.revision = command->revision,
+		.find.by_id = true};
+	int r;
+
+	arena_init(&mem, INT32_MAX); /* for one stored operation */
+	r = ledger_find(ledger, &find, NULL);
+	arena_fini(&mem);
+	return r;
+}
+
 int ledger_find(struct ledger *ledger, struct store_command *command, bool *out_changes)
 {
 	struct store_operation *record;
@@ -343,6 +391,8 @@ int ledger_find(struct ledger *ledger, struct store_command *command, bool *out_
 		record->was_denied = command->question->stand == APPROVAL_DENIED;
 	if (r == 0)
 		r = ledger->rows->list_related(ledger, command, record);
+	if (r == 0 && command->find.by_id)
+		r = check_revision(command, record);
 	if (r == 0)
 		r = read_earlier_unknown(ledger, command);
 	if (r == 0) {
@@ -384,6 +434,13 @@ static int read_rules(struct ledger *ledger, struct store_command *command,
 	if (r != 0)
 		return r < 0 ? r : 0;
 	r = ledger_view(ledger, record, &rule, command);
+	if (r == 0 && command->view.holds_lock && record->repeats) {
+		struct row_hit line[STORE_WAITERS_LISTED];
+
+		command->view.lock_waiters =
+			ledger_read_line(ledger, rule.lock, line, STORE_WAITERS_LISTED);
+		r = MIN(command->view.lock_waiters, 0);
+	}
 	if (record_is_erased(record))
 		command->view.lock_name = STR(""); /* other writes share that row */
 	if (r == 0 && command->view.has_unique && operation_is_terminal(record->state))

@@ -1,7 +1,8 @@
 /*
- * Request previews: what an unknown operation sent, for operators (gate/preview/preview.h).
- * An operation keeps its first preview, encrypted, until it is purged. Version 1 kept the
- * requests that it held in the same way, as lines of one row under its negated key.
+ * Request previews: what an unknown or abandoned write sent, for operators
+ * (gate/preview/preview.h). An operation keeps its first preview, encrypted, until it is purged.
+ * Version 1 kept the requests that it held in the same way, as lines of one row under its negated
+ * key.
  */
 #include "store/logic/ledger.h"
 
@@ -19,7 +20,7 @@ int ledger_put_preview(struct ledger *ledger, const struct store_operation *reco
 	struct stored_text stored;
 	int r;
 
-	if (!preview.len || record->state != STATE_UNKNOWN)
+	if (!preview.len || (record->state != STATE_UNKNOWN && !record->is_unfinished))
 		return 0;
 	r = ledger_seal_text(ledger, preview_place(op), preview, &stored);
 	return r < 0 ? r : ledger->rows->preview_put(ledger, op, stored);

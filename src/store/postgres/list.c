@@ -12,18 +12,23 @@
 	"SELECT op, n FROM (SELECT *, row_number() OVER (ORDER BY op " order " ROWS CURRENT ROW)" \
 	" AS n FROM (" candidates " ORDER BY 1 " order " LIMIT $4 + 1) c) c" \
 	" WHERE n > $4 OR $2 IN ('', account) ORDER BY op " order " LIMIT $3 + 1"
-#define ACCOUNT_OF(op) "(SELECT account FROM counterfoil.operation WHERE op = " op ") AS account"
+#define ACCOUNT_OF(op) "(SELECT account FROM counterfoil.operation WHERE op = " op ")"
+/* An account also sees another's lock that it waits for. */
+#define WAITER_OR(lock, account) \
+	"coalesce((SELECT account FROM counterfoil.line q JOIN counterfoil.operation USING (op)" \
+	" WHERE $2 <> '' AND q.lock = " lock " AND account = $2 LIMIT 1), " account ") AS account"
 
 static const char held_sql[] = PAGE("ASC",
-	"SELECT op, account FROM counterfoil.operation o WHERE state = $5 AND state < 5 AND op > $1"
+	"SELECT op, " WAITER_OR("(SELECT lock FROM counterfoil.rule WHERE op = o.op)", "account")
+	" FROM counterfoil.operation o WHERE state = $5 AND state < 5 AND op > $1"
 	" AND op = (SELECT holder FROM counterfoil.lock"
 	"  WHERE op = (SELECT lock FROM counterfoil.rule WHERE op = o.op))");
 static const char awaited_sql[] = PAGE("ASC",
-	"SELECT lock AS op, " ACCOUNT_OF("w.first")
+	"SELECT lock AS op, " WAITER_OR("w.lock", ACCOUNT_OF("w.first"))
 	" FROM (SELECT lock, min(op) AS first FROM counterfoil.line WHERE lock > $1 GROUP BY 1) w"
 	" WHERE (SELECT holder FROM counterfoil.lock WHERE op = w.lock) = 0");
 static const char budgets_sql[] = PAGE("DESC",
-	"SELECT op, " ACCOUNT_OF("b.opener")
+	"SELECT op, " ACCOUNT_OF("b.opener") " AS account"
 	" FROM counterfoil.budget b WHERE op < $1 AND until_ms > $5 AND opener >= 0");
 static const char pending_sql[] = PAGE("DESC",
 	"SELECT op, account FROM counterfoil.operation WHERE state = 1 AND op < $1");
@@ -127,7 +132,7 @@ static int add_lock(struct ledger *ledger, struct store_command *command, int64_
 	if (r == 0)
 		r = ledger->rows->operation_get(
 			ledger, row->lock.holder ? row->lock.holder : line->key, NULL, &first);
-	if (r != 0 || !is_visible(command, first.account)) /* it may have changed hands */
+	if (r != 0)
 		return r;
 	*lock = (struct store_lock){
 		.account = arena_str(command->mem, first.account),
@@ -150,7 +155,8 @@ static int add_lock(struct ledger *ledger, struct store_command *command, int64_
 				 &lock->waiters[lock->waiter_count]);
 		lock->waiter_count += r == 0;
 	}
-	command->locks.lock_count++;
+	command->locks.lock_count += /* it may have changed hands */
+		is_visible(command, first.account) || lock->waiting;
 	return r;
 }
 

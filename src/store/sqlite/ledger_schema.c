@@ -182,6 +182,10 @@ static const char *const migrations[] = {
 enum { USABLE_VERSION = 11 };
 enum { MIGRATIONS = sizeof(migrations) / sizeof(migrations[0]) };
 
+#define HAS_WAITER_OF_ACCOUNT                                                                      \
+	"?3 <> '' AND EXISTS (SELECT 1 FROM line q CROSS JOIN operation x ON x.op = q.op"          \
+	" WHERE q.lock = l.op AND x.account = ?3)"
+
 #define ROW                                                                                        \
 	"op, random, account, token, fingerprint, method, path, action, upstream, retry_of, "      \
 	"created_ms, tenant, origin_flags, principal, state, epoch, updated_ms, expires_ms, "      \
@@ -293,14 +297,14 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 		"SELECT op, version, fence, holder, since_ms, name FROM lock WHERE op = ?1",
 	[SQL_LOCK_INSERT] = "INSERT INTO lock VALUES(?1, ?7, ?8, ?6, ?2, ?3, ?4, ?5)",
 	[SQL_LOCKS_HELD] =
-		"SELECT l.op, o.account, o.op, o.random, o.state"
+		"SELECT l.op, o.account, o.op, o.random, o.state, " HAS_WAITER_OF_ACCOUNT
 		" FROM operation o INDEXED BY operation_open CROSS JOIN rule r ON r.op = o.op"
 		" CROSS JOIN lock l ON l.op = r.lock"
 		" WHERE o.state = ?1 AND o.state < 5 AND o.op > ?2 AND l.holder = o.op"
 		" ORDER BY o.op",
 	/* Grouped before the joins: a queue can be long. */
 	[SQL_LOCKS_AWAITED] =
-		"SELECT w.lock, o.account, w.lock, w.op"
+		"SELECT w.lock, o.account, w.lock, w.op, 0, " HAS_WAITER_OF_ACCOUNT
 		" FROM (SELECT lock, min(op) AS op FROM line WHERE lock > ?1 GROUP BY lock) w"
 		" CROSS JOIN lock l ON l.op = w.lock CROSS JOIN operation o ON o.op = w.op"
 		" WHERE l.holder = 0 ORDER BY w.lock",

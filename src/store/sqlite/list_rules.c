@@ -41,7 +41,8 @@ static int fill_lock(struct ledger *ledger, int64_t key, struct str account, str
 static bool is_wanted(sqlite3_stmt *row, const struct store_command *command)
 {
 	return !command->page.filter_account.len ||
-	       str_equal(command->page.filter_account, column_bytes(row, 1));
+	       str_equal(command->page.filter_account, column_bytes(row, 1)) ||
+	       sqlite3_column_int(row, 5);
 }
 
 static sqlite3_stmt *locks_behind(struct ledger *ledger, enum store_lock_part part, int64_t place)
@@ -82,6 +83,7 @@ static int list_locks(struct ledger *ledger, struct store_command *command,
 	sqlite3_stmt *list = locks_behind(ledger, part, place);
 	int r = 0;
 
+	bind_str(list, 3, command->page.filter_account);
 	while (r == 0 && (r = ledger_step(ledger, list)) > 0) {
 		bool is_one = is_wanted(list, command);
 

@@ -69,7 +69,7 @@ def test_search_asks_once_with_the_credential_and_a_hit_is_replayed(gate, upstre
 
 
 @pytest.mark.parametrize('document, references', [
-    ([], []), ({}, []), ({'data': [], 'has_more': False}, []), (None, []),
+    ([], []), ({'data': [], 'has_more': False}, []),
     ({'result': {'items': [{'id': 1}, {'id': 2}]}, 'total': 2}, ['1', '2']),
     ({'id': 3, 'lines': [{'id': 4}]}, ['3']), ({'data': {'id': 5, 'tags': []}}, ['5']),
     ({'order_no': 6, 'ref': 'A-1', 'lines': []}, [None]),
@@ -136,7 +136,7 @@ def test_errors_and_redirects_are_no_hits(gate, upstream, path, token):
                   answer(200, [('Content-Type', 'text/html')], b'<html>Sign in</html>'), found([]), found([]))
     for note in '404', '302', 'web page', '?tenant':
         result = search(gate, operation, 'GET /find').json()
-        assert result['hits'] == [] and note in result['note'] and result['failed'] == (note in ('302', 'web page'))
+        assert result['hits'] == [] and note in result['note'] and result['failed'] == (note != '?tenant')
     assert search(gate, operation, 'GET /find?tenant={tenant}').json()['note'] is None
     assert [seen.target for seen in upstream.seen(since=mark)] == ['/find'] * 4 + ['/find?tenant=t1']
 
@@ -196,11 +196,44 @@ def test_credential_does_not_follow_a_changed_url(tmp_path, upstream, path, toke
         other.stop()
 
 
-def test_hit_names_the_equal_write_that_has_it(gate, upstream, path, token):
-    first, second = (lose(gate, upstream, path, token + n, json={'ref': 'A-1'}) for n in 'ab')
-    upstream.plan('/find', *[found([{'id': 9, 'ref': 'A-1'}])] * 2)
+@pytest.mark.every_case
+@pytest.mark.parametrize('response', [found([], 404), found([], 401), found({}), found(None), found('no route'),
+                                      found([7]), answer(204, works=False)])
+def test_search_without_a_list_or_record_has_failed(gate, upstream, path, token, response):
+    operation = lose(gate, upstream, path, token, json={'ref': 'A-1'})
+    upstream.plan('/find', response)
+    ran = op(gate, 'resolve', operation, '--search', 'GET /find', '--json')
+    result = json.loads(ran.stdout)
+    assert (ran.returncode, result['failed'], result['hits']) == (1, True, []) and result['note']
+
+
+def test_another_writes_result_is_no_hit_and_needs_a_confirmation(gate, upstream, path, token):
+    first, second, third = (lose(gate, upstream, path, token + n, json={'ref': 'A-1'}) for n in 'abc')
+    upstream.plan('/find', found([{'id': 9, 'ref': 'A-1'}]), found([{'id': 9, 'ref': 'A-1'}, {'id': 10, 'ref': 'A-1'}]))
     assert supply(gate, first, search(gate, first, 'GET /find').json()['hits'][0]['response']).status == 200
-    assert search(gate, second, 'GET /find').json()['hits'][0]['result_of'] == first
+    own, taken = search(gate, second, 'GET /find').json()['hits']
+    assert (own['reference'], own['refusal'], taken['result_of'], taken['response']) == ('10', None, first, None)
+    assert first in taken['refusal']
+    op_json(gate, 'resolve', third, '--happened', '--why', 'seen')
+    for write in second, third:
+        assert supply(gate, write, '{"id": 9}', dry_run=True).json()['result_of'] == first
+        refusal = supply(gate, write, '{"id": 9}')
+        assert refusal.status == 400 and first in refusal.json()['detail']
+    assert supply(gate, first, '{"id": 9, "more": 1}').status == 200
+    assert first in supply(gate, second, '{"id": 9}', confirm=True).json()['reason']
+
+
+def test_equal_id_under_another_path_is_only_a_warning(gate, upstream, path, token):
+    first, second = (lose(gate, upstream, f'/teams/{team}/tickets', token + team, json={'title': 'Numbered'})
+                     for team in ('red', 'blue'))
+    ticket = {'id': 4711, 'title': 'Numbered'}
+    assert supply(gate, first, json.dumps(ticket)).status == 200
+    upstream.plan('/find', found([ticket]))
+    [hit] = search(gate, second, 'GET /find').json()['hits']
+    assert first in hit['difference'] and supply(gate, second, hit['response']).status == 400
+    assert supply(gate, second, hit['response'], confirm=True).status == 200
+    for edit in 'ab':  # every edit of an item has its ID
+        assert supply(gate, lose(gate, upstream, path + '/31', token + edit, json={}), '{"id": 31}').status == 200
 
 
 def test_replacement_reaches_the_next_retry_and_is_audited(gate, upstream, path, token):

@@ -254,6 +254,7 @@ def test_tool_calls_beside_their_file(host):
     listed = host_screen(host, 'op', 'list')
     assert len(listed.rows) == 3 and re.search('typed to=bob awaiting_approval.*write to=ann completed', listed.text)
     assert 'using the gateway in' in host.run('op', 'list').stderr
+    assert 'is not connected' in json.loads(host.run('op', 'list', '--json').stdout)['operations'][0]['obstacle']
     screen = host_screen(host, 'approve', answers=[(PROMPT, 'yes')])
     assert screen.status == 0 and 'cannot be sent yet, and stays queued: its MCP server is not connected' in screen.text
     assert 'start the MCP host to send it' in screen.text

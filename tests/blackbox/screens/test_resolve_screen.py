@@ -177,3 +177,15 @@ def test_leaving_out_the_response_is_a_choice(shop: Desk) -> None:
     assert 'gets 410' in scripted and f'op resolve {second.operation} --happened --response FILE' in scripted
     assert shop.screen('op', 'resolve', '--all', '--happened', '--why', 'x', answers=[('get 410', '')]).status == 1
     assert shop.show(third)['state'] == 'unknown'
+
+
+def test_failed_search_is_not_repeated_and_a_taken_hit_cannot_be_picked(shop: Desk) -> None:
+    first, second = shop.make('pay', 'lamp', MADE), shop.make('pay', 'desk', UNMADE)
+    lists(shop, 200, [{'id': 41}])
+    shop.upstream.always('/mistyped', shop.behaviour(lambda exchange: exchange.answer(404, [], b'')))
+    screen = shop.screen('op', 'resolve', answers=[
+        (ANSWER, 'GET /list'), (ANSWER, 'GET /mistyped'), (ANSWER, 'yes'), (RESPONSE, '{"id": 41}'),
+        (ANSWER, 'search'), ('Search: ', ''), (ANSWER, '1'), (ANSWER, 'stop')])
+    assert screen.text.count('The search failed') == 1 and 'Nothing was found' not in screen.text
+    assert 'already the result of' in screen.text and 'not one of the answers' in screen.text
+    assert [shop.show(write)['state'] for write in (first, second)] == ['completed', 'unknown']

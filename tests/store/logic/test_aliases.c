@@ -18,7 +18,6 @@ static void a_business_key_that_was_freed(void **state)
 	permit = world_command(&world, STORE_PERMIT);
 	permit->operation.id = first.id;
 	permit->frees_key = true;
-	permit->administration.event = "business_key_freed";
 	assert_int_equal(world_do(&world, permit), 0);
 	assert_table(rows, COUNT(rows));
 }

@@ -25,8 +25,7 @@ int freed_keys_add(struct ledger *ledger, struct store_command *command)
 		r = ledger_read_owner(ledger, command, freed.op, NULL, &record);
 	if (r != 0)
 		return r < 0 ? r : STORE_EXISTS;
-	r = alias_write(ledger, alias_freed_key(freed.op, &freed));
-	return r == 0 ? ledger_say_administration(ledger, &command->administration) : r;
+	return alias_write(ledger, alias_freed_key(freed.op, &freed));
 }
 
 int freed_keys_find(struct ledger *ledger, int64_t op, int64_t *out_ms)

@@ -102,6 +102,5 @@ int remembered_permit(struct ledger *ledger, struct store_command *command)
 	command->record = record;
 	if (record->state != STATE_UNKNOWN && !operation_is_terminal(record->state))
 		return STORE_LOST;
-	r = alias_write(ledger, alias_permit(id, &permit));
-	return r == 0 ? ledger_say_administration(ledger, &command->administration) : r;
+	return alias_write(ledger, alias_permit(id, &permit));
 }

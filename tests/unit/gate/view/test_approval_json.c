@@ -106,7 +106,8 @@ static void nothing_is_told_of_what_cannot_be_read(void **state)
 	begin(&written, &json);
 	find = a_find(&written.mem);
 	find.approval.shown = STR("{\"command\":");
-	approval_found_json(&json, &find, written.settings, 0, VIEWER_APPROVER);
+	approval_found_json(&json, &find, written.settings, 0,
+			    &(struct caller){.role = ROLE_APPROVER});
 	finish(&written);
 	assert_type(written.json, "/summary", JSON_NULL);
 	assert_type(written.json, "/command", JSON_NULL);
@@ -125,7 +126,8 @@ static void whoever_answers_is_told_all(void **state)
 	find.find.previous = an_operation(OTHER).id;
 	find.find.previous_ms = 1769847300250;
 	find.find.previous_shown = STR("{\"command\":{\"amount\":5,\"to\":\"x\"}}");
-	approval_found_json(&json, &find, written.settings, 0, VIEWER_APPROVER);
+	approval_found_json(&json, &find, written.settings, 0,
+			    &(struct caller){.role = ROLE_APPROVER});
 	finish(&written);
 	assert_member(written.json, "/operation/id", ID);
 	assert_member(written.json, "/operation/account", "acc");
@@ -165,7 +167,8 @@ static void a_body_without_a_command_is_made_visible(void **state)
 	find = a_find(&written.mem);
 	find.approval.shown = STR("{\"summary\":\"s\",\"command\":null}");
 	find.find.request.body = STR("a=\x1b[2J");
-	approval_found_json(&json, &find, written.settings, 0, VIEWER_APPROVER);
+	approval_found_json(&json, &find, written.settings, 0,
+			    &(struct caller){.role = ROLE_APPROVER});
 	finish(&written);
 	assert_type(written.json, "/command", JSON_NULL);
 	assert_type(written.json, "/body_preview", JSON_STRING);
@@ -229,7 +232,7 @@ static void equal_ones_of_a_page_name_each_other(void **state)
 	list.page.next_before = found[2].id;
 	gate.hold = &(struct settings_hold){.settings = written.settings};
 	list_init(&gate.projects);
-	approval_list_json(&json, &list, &gate, VIEWER_APPROVER);
+	approval_list_json(&json, &list, &gate, &(struct caller){.role = ROLE_APPROVER});
 	finish(&written);
 	assert_number(written.json, "/approvals/0/alike", 1);
 	assert_member(written.json, "/approvals/0/alike_ids/0", OTHER);
