@@ -20,6 +20,7 @@ sources += files(
   'log.c',
   'malloc_cache.c',
   'memory.c',
+  'multimap.c',
   'permissions.c',
   'progress.c',
   'shell_word.c',

@@ -13,6 +13,7 @@
 #include "gate/server/realms.h"
 
 #include "base/err.h"
+#include "base/multimap.h"
 #include "config/hosts.h"
 #include "config/mcp.h"
 #include "core/path_mask.h"
@@ -36,13 +37,49 @@ struct use {
 	uint64_t realm; /* 0: the plain name */
 };
 
+struct uses {
+	struct buf buf;
+	struct multimap names; /* of the uses that index_names() has seen */
+	struct arena mem;
+};
+
 struct assignment {
 	struct settings *settings;
 	int64_t project;
 	struct str wrapped; /* see project_source */
 	int64_t wrapped_digest;
-	struct buf uses;
+	struct uses uses;
 };
+
+static void uses_init(struct uses *uses)
+{
+	*uses = (struct uses){0};
+	buf_init(&uses->buf, 2 * STORE_DOCUMENT_VALUE_MAX);
+	arena_init(&uses->mem, DOCUMENTS_MEMORY);
+}
+
+static void uses_fini(struct uses *uses)
+{
+	buf_fini(&uses->buf);
+	arena_fini(&uses->mem);
+}
+
+static struct use use_at(const struct buf *uses, size_t index)
+{
+	struct use use;
+
+	memcpy(&use, uses->at + index * sizeof(use), sizeof(use));
+	return use;
+}
+
+static const struct multimap *index_names(struct uses *uses)
+{
+	while (!uses->buf.is_spoiled && uses->names.count < uses->buf.len / sizeof(struct use))
+		uses->buf.is_spoiled = !multimap_add(
+			&uses->names, (int64_t)use_at(&uses->buf, uses->names.count).name,
+			&uses->mem);
+	return &uses->names;
+}
 
 static uint64_t digest_of(struct str text)
 {
@@ -63,16 +100,14 @@ static uint64_t server_of(const struct assignment *assignment, size_t upstream)
 }
 
 /* Records the use if it is new. Those that add no realm leave half of the room to the others. */
-static uint64_t find_realm(struct buf *uses, struct use own)
+static uint64_t find_realm(struct uses *uses, struct use own)
 {
 	bool has_name = false, has_server = false, has_project = false;
 	size_t room = STORE_DOCUMENT_VALUE_MAX;
-	struct use use;
 
-	for (size_t at = 0; at + sizeof(use) <= uses->len; at += sizeof(use)) {
-		memcpy(&use, uses->at + at, sizeof(use));
-		if (use.name != own.name)
-			continue;
+	multimap_for_each (i, index_names(uses), (int64_t)own.name) {
+		const struct use use = use_at(&uses->buf, i);
+
 		if (!has_server &&
 		    (use.server == own.server || (!has_project && use.project == own.project)))
 			own.realm = use.realm;
@@ -84,8 +119,8 @@ static uint64_t find_realm(struct buf *uses, struct use own)
 		room /= 2;
 	else if (has_name)
 		own.realm = own.server;
-	if (own.server && !(has_server && has_project) && uses->len + sizeof(own) <= room)
-		buf_append(uses, &own, sizeof(own));
+	if (own.server && !(has_server && has_project) && uses->buf.len + sizeof(own) <= room)
+		buf_append(&uses->buf, &own, sizeof(own));
 	return le64toh(own.realm);
 }
 
@@ -108,31 +143,28 @@ static bool name_realm(struct settings *settings, size_t upstream, uint64_t real
 }
 
 /* The first realm of `name` other than the plain one, or the value of that fact; or 0. */
-static uint64_t value_of(const struct buf *uses, uint64_t name)
+static uint64_t value_of(struct uses *uses, uint64_t name)
 {
-	struct use use;
-
-	for (size_t at = 0; at + sizeof(use) <= uses->len; at += sizeof(use)) {
-		memcpy(&use, uses->at + at, sizeof(use));
-		if (use.name == htole64(name) && use.realm)
-			return le64toh(use.realm);
+	multimap_for_each (i, index_names(uses), (int64_t)htole64(name)) {
+		if (use_at(&uses->buf, i).realm)
+			return le64toh(use_at(&uses->buf, i).realm);
 	}
 	return 0;
 }
 
 /* False if it was known, or if there is no room. */
-static bool record_fact(struct buf *uses, uint64_t name, uint64_t value)
+static bool record_fact(struct uses *uses, uint64_t name, uint64_t value)
 {
 	const struct use fact = {.name = htole64(name), .realm = htole64(value)};
 
-	if (value_of(uses, name) || uses->len + sizeof(fact) > STORE_DOCUMENT_VALUE_MAX / 2)
+	if (value_of(uses, name) || uses->buf.len + sizeof(fact) > STORE_DOCUMENT_VALUE_MAX / 2)
 		return false;
-	buf_append(uses, &fact, sizeof(fact));
+	buf_append(&uses->buf, &fact, sizeof(fact));
 	return true;
 }
 
 /* Returns the host's digest, or 0 for an MCP server. */
-static uint64_t record_host(struct buf *uses, const struct settings *settings, size_t upstream)
+static uint64_t record_host(struct uses *uses, const struct settings *settings, size_t upstream)
 {
 	const struct settings_url *url = upstream_first_url(&settings->upstreams[upstream]);
 	struct host host;
@@ -158,10 +190,10 @@ enum realm_match realms_match(const struct buf *uses, struct str stored,
 	struct str project = str_after(stored, STR("@"));
 	enum realm_match match = REALM_UNRECORDED;
 	char id[2 * sizeof(uint64_t) + 1];
-	struct use use;
 
-	for (size_t at = 0; at + sizeof(use) <= uses->len; at += sizeof(use)) {
-		memcpy(&use, uses->at + at, sizeof(use));
+	for (size_t i = 0; i < uses->len / sizeof(struct use); i++) {
+		const struct use use = use_at(uses, i);
+
 		if (use.name != name)
 			continue;
 		snprintf(id, sizeof(id), "%" PRIx64, le64toh(use.project));
@@ -182,7 +214,7 @@ static uint64_t recorded_name(const struct settings *settings, const struct acti
 }
 
 /* Its project stands in for an MCP server, which only a wrapper knows. */
-static void record_previous(struct buf *uses, const struct settings *previous, struct str name)
+static void record_previous(struct uses *uses, const struct settings *previous, struct str name)
 {
 	const struct action *action = settings_action(previous, name);
 	struct use use = {.project = htole64((uint64_t)previous->project.digest)};
@@ -199,7 +231,7 @@ static void record_previous(struct buf *uses, const struct settings *previous, s
 
 static void describe_server(struct assignment *assignment, struct action *action)
 {
-	struct buf *uses = &assignment->uses;
+	struct uses *uses = &assignment->uses;
 	uint64_t name = recorded_name(assignment->settings, action);
 	uint64_t server = server_of(assignment, action->upstream);
 	const struct settings_upstream *upstream =
@@ -207,18 +239,18 @@ static void describe_server(struct assignment *assignment, struct action *action
 	const struct settings_url *url = upstream_first_url(upstream);
 	uint64_t host = record_host(uses, assignment->settings, action->upstream);
 	char own[sizeof("#") + 2 * sizeof(uint64_t)];
-	struct use use;
 
 	snprintf(own, sizeof(own), "#%" PRIx64, digest_of(upstream->url.text));
 	action->keys.is_recorded = true;
 	action->keys.is_new = str_ends_with(action->realm, str_from(own));
 	action->keys.shares_name = value_of(uses, name) != 0;
-	for (size_t at = 0; host && action->keys.shares_name && at + sizeof(use) <= uses->len;
-	     at += sizeof(use)) {
+	if (!host || !action->keys.shares_name)
+		return;
+	multimap_for_each (i, index_names(uses), (int64_t)htole64(name)) {
+		const struct use use = use_at(&uses->buf, i);
 		uint64_t other;
 
-		memcpy(&use, uses->at + at, sizeof(use));
-		if (use.name != htole64(name) || use.server == htole64(server))
+		if (use.server == htole64(server))
 			continue;
 		other = value_of(uses, digest_of(STR(SERVER_HOST)) + le64toh(use.server));
 		action->keys.shares_host |= other ? other == host : url->base_path.len > 0;
@@ -276,7 +308,7 @@ static int assign(struct assignment *assignment)
 	}
 	for (size_t i = 0; i < settings->action_count; i++)
 		settings->actions[i].lock_realm = lock_realm;
-	return assignment->uses.is_spoiled ? fail(FAIL_MEMORY) : 0;
+	return assignment->uses.buf.is_spoiled ? fail(FAIL_MEMORY) : 0;
 }
 
 /* Right after an upgrade, the file that was remembered is the only sign of another server. */
@@ -287,10 +319,10 @@ static struct settings *load_previous(const struct assignment *assignment,
 						    .environment = source->environment};
 	struct settings *previous = NULL;
 	struct settings_report unused;
-	struct use use;
 
-	for (size_t at = 0; at + sizeof(use) <= assignment->uses.len; at += sizeof(use)) {
-		memcpy(&use, assignment->uses.at + at, sizeof(use));
+	for (size_t i = 0; i < assignment->uses.buf.len / sizeof(struct use); i++) {
+		const struct use use = use_at(&assignment->uses.buf, i);
+
 		if (use.server && use.project != htole64((uint64_t)assignment->project))
 			return NULL;
 	}
@@ -317,11 +349,11 @@ static int describe_servers(struct assignment *assignment, const struct project_
 		describe_server(assignment, action);
 	}
 	settings_free(previous);
-	return assignment->uses.is_spoiled ? fail(FAIL_MEMORY) : 0;
+	return assignment->uses.buf.is_spoiled ? fail(FAIL_MEMORY) : 0;
 }
 
 /* Its MCP servers are not listed, so all wrappers share their names. */
-static void read_served(const struct settings *served, struct buf *uses)
+static void read_served(const struct settings *served, struct uses *uses)
 {
 	struct use own = {.project = htole64((uint64_t)served->project.digest)};
 
@@ -358,19 +390,19 @@ int realms_assign(struct gate *gate, struct settings *settings, int64_t project,
 
 	if (!declares_names(settings))
 		return 0;
-	buf_init(&assignment.uses, 2 * STORE_DOCUMENT_VALUE_MAX);
+	uses_init(&assignment.uses);
 	if (gate->overrides.is_background)
-		r = documents_read(gate, DOCUMENT, &assignment.uses);
+		r = documents_read(gate, DOCUMENT, &assignment.uses.buf);
 	else
 		read_served(gate_settings(gate), &assignment.uses);
-	known = assignment.uses.len;
+	known = assignment.uses.buf.len;
 	if (r == 0)
 		r = assign(&assignment);
 	if (r == 0 && gate->overrides.is_background)
 		r = describe_servers(&assignment, source);
-	if (r == 0 && gate->overrides.is_background && assignment.uses.len > known)
-		documents_write(gate, DOCUMENT, buf_str(&assignment.uses));
-	buf_fini(&assignment.uses);
+	if (r == 0 && gate->overrides.is_background && assignment.uses.buf.len > known)
+		documents_write(gate, DOCUMENT, buf_str(&assignment.uses.buf));
+	uses_fini(&assignment.uses);
 	return r;
 }
 
@@ -394,19 +426,17 @@ static bool has_separate_keys(const struct action *action)
 
 void realms_announce(struct gate *gate, const struct settings *settings, char *out, size_t size)
 {
-	struct arena mem;
-	struct buf uses;
+	struct uses uses;
 	bool has_news = false;
 
-	arena_init(&mem, DOCUMENTS_MEMORY);
-	buf_init(&uses, 2 * STORE_DOCUMENT_VALUE_MAX);
+	uses_init(&uses);
 	for (size_t i = 0; i < settings->action_count; i++) {
 		const struct action *action = &settings->actions[i];
 		struct masked_path room;
 		struct str url;
 
 		if (!has_separate_keys(action) || !action->keys.shares_name ||
-		    (!uses.len && documents_read(gate, DOCUMENT, &uses) != 0) ||
+		    (!uses.buf.len && documents_read(gate, DOCUMENT, &uses.buf) != 0) ||
 		    !record_fact(&uses,
 				 digest_of(STR(ANNOUNCED)) + digest_of(action->realm) +
 					 digest_of(action->name),
@@ -414,7 +444,7 @@ void realms_announce(struct gate *gate, const struct settings *settings, char *o
 			continue;
 		has_news = true;
 		url = path_mask(settings->upstreams[action->upstream].url.text, &room);
-		if (!out[0] && has_operations(gate, action, &mem))
+		if (!out[0] && has_operations(gate, action, &uses.mem))
 			snprintf(out, size,
 				 "this data directory knows the action %.*s with another URL, so "
 				 "%.*s has separate business keys, locks and budgets; if it is the "
@@ -423,8 +453,7 @@ void realms_announce(struct gate *gate, const struct settings *settings, char *o
 				 STR_ARG(action->name), STR_ARG(url),
 				 settings->upstreams[action->upstream].name.at);
 	}
-	if (has_news && !uses.is_spoiled)
-		documents_write(gate, DOCUMENT, buf_str(&uses));
-	buf_fini(&uses);
-	arena_fini(&mem);
+	if (has_news && !uses.buf.is_spoiled)
+		documents_write(gate, DOCUMENT, buf_str(&uses.buf));
+	uses_fini(&uses);
 }

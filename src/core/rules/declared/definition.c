@@ -300,22 +300,16 @@ static const struct route_segment *segment_from_end(const struct route *route, s
 	return &route->segments[route->count - 1 - index];
 }
 
-struct key_outline key_definition_outline(const struct key_definition *definition)
+void key_definition_outline(const struct key_definition *definition, int64_t out[OUTLINE_PARTS])
 {
-	struct key_outline outline = {0};
+	const struct route *route = &definition->route;
 
-	for (size_t i = 0; i < sizeof(outline.mask); i++) {
-		struct str text = definition->operation;
-
-		if (i > definition->route.count ||
-		    (i ? segment_from_end(&definition->route, i - 1)->is_parameter : !text.len))
-			continue;
-		if (i)
-			text = segment_from_end(&definition->route, i - 1)->text;
-		outline.mask |= UINT64_C(0xff) << 8 * i;
-		outline.bits |= (uint64_t)(uint8_t)hash_to_int(text) << 8 * i;
-	}
-	return outline;
+	out[0] = hash_to_int(definition->method);
+	out[1] = definition->operation.len ? hash_to_int(definition->operation) : OUTLINE_ANY;
+	for (size_t i = 0; i < OUTLINE_PARTS - 2; i++)
+		out[i + 2] = i < route->count && !segment_from_end(route, i)->is_parameter
+				     ? hash_to_int(segment_from_end(route, i)->text)
+				     : OUTLINE_ANY;
 }
 
 bool key_definitions_overlap(const struct key_definition *a, const struct key_definition *b)

@@ -54,18 +54,13 @@ bool key_definition_matches(const struct key_definition *definition, struct str 
 /* May one request match both, if their addresses are disregarded? */
 bool key_definitions_overlap(const struct key_definition *a, const struct key_definition *b);
 
-/* One byte of a digest for the operation and each of the last literal segments. */
-struct key_outline {
-	uint64_t mask, bits;
-};
+enum { OUTLINE_PARTS = 6, OUTLINE_ANY = 0 };
 
-struct key_outline key_definition_outline(const struct key_definition *definition);
-
-/* False: their definitions do not overlap. A load asks this for every pair. */
-static inline bool key_outlines_agree(struct key_outline a, struct key_outline b)
-{
-	return !((a.bits ^ b.bits) & a.mask & b.mask);
-}
+/*
+ * Digests of the method, the operation and the last literal segments. In definitions that overlap,
+ * each part is equal, or OUTLINE_ANY in one of them. The first never is.
+ */
+void key_definition_outline(const struct key_definition *definition, int64_t out[OUTLINE_PARTS]);
 
 /* Does `outer` certainly match every request that `inner` does, at the same server? */
 bool key_definition_contains(const struct key_definition *outer,

@@ -117,12 +117,13 @@ static int describe_file(struct load *load, const char *file)
 	load->keys = arena_zalloc(&settings->mem,
 				  sizeof(*load->keys) +
 					  settings->action_count * sizeof(struct action_keys));
-	load->own = arena_zalloc(&load->mem, (settings->action_count + 1) * sizeof(*load->own));
-	if (!load->keys || !load->own)
+	load->overlaps = arena_alloc(&load->mem, (settings->action_count + 1) * sizeof(size_t));
+	if (!load->keys || !load->overlaps)
 		return fail(FAIL_MEMORY);
 	for (size_t i = 0; i < settings->action_count; i++) {
 		const struct action *action = &settings->actions[i];
 		struct action_keys *keys = &load->keys->actions[i];
+		int64_t outline[OUTLINE_PARTS];
 
 		if (!describe_action(settings, action, keys) ||
 		    !key_definition_write(&keys->own, &load->mem).at)
@@ -133,12 +134,14 @@ static int describe_file(struct load *load, const char *file)
 				 settings->upstreams[action->upstream].credential.secret.len;
 		if (action->contract != CONTRACT_BUSINESS_KEY)
 			keys->own.id = 0;
-		load->own[i] =
-			(struct own_definition){keys->own.id, key_definition_outline(&keys->own)};
+		load_map_add(load, &load->action_ids, keys->own.id);
+		key_definition_outline(&keys->own, outline);
+		for (size_t part = 0; part < OUTLINE_PARTS; part++)
+			load_map_add(load, &load->outlines[part], outline[part]);
 	}
 	load->shape = (int64_t)shape;
 	load->reach = reach_of(settings);
-	return 0;
+	return load->failure;
 }
 
 /* Using a definition again withdraws an acceptance of losing its keys. */
@@ -182,32 +185,27 @@ static void add_earlier(struct load *load, struct action_keys *keys, int64_t id)
 static const struct key_definition *definition_of(struct load *load, int64_t id,
 						  struct key_definition *room)
 {
-	for (size_t i = 0; i < load->settings->action_count; i++) {
-		if (load->own[i].id == id)
-			return &load->keys->actions[i].own;
-	}
+	size_t action = multimap_first(&load->action_ids, id);
+
+	if (action != MULTIMAP_END)
+		return &load->keys->actions[action].own;
 	return load_read_definition(load, id, &load->mem, room) ? room : NULL;
 }
 
 /* A definition without keys counts too, because another gateway may be about to use it. */
 static int give_definitions(struct load *load)
 {
-	for (size_t n = 0; n < load->index.count; n++) {
+	for (size_t n = 0; !load->failure && n < load->index.count; n++) {
 		const struct key_definition *old = NULL;
 		struct key_definition room;
-		struct key_outline outline;
 
 		if (load_is_first_entry(load, n))
 			old = definition_of(load, load->index.entries[n].id, &room);
-		if (!old)
-			continue;
-		outline = key_definition_outline(old);
-		for (size_t i = 0; i < load->settings->action_count; i++) {
-			struct action_keys *keys = &load->keys->actions[i];
+		for (size_t i = old ? load_find_overlaps(load, old) : 0; i--;) {
+			struct action_keys *keys = &load->keys->actions[load->overlaps[i]];
 
-			if (key_outlines_agree(load->own[i].outline, outline) && keys->own.id &&
-			    keys->own.id != old->id && action_keys_base_at(keys, old).at &&
-			    key_definitions_overlap(&keys->own, old))
+			if (keys->own.id && keys->own.id != old->id &&
+			    action_keys_base_at(keys, old).at)
 				add_earlier(load, keys, old->id);
 		}
 	}

@@ -43,7 +43,9 @@ static struct str text_of(const struct load *load, struct str name)
 {
 	struct str text = stored_text_of(load, name);
 
-	for (size_t i = 0; !text.len && i < load->changed_count; i++) {
+	if (text.len)
+		return text;
+	multimap_for_each (i, &load->changed_names, hash_to_int(name)) {
 		if (str_equal(load->changed[i].name, name))
 			return load->changed[i].value;
 	}
@@ -66,6 +68,19 @@ static void *grow(struct load *load, void *items, size_t size, size_t count, siz
 	return count ? memcpy(larger, items, count * size) : larger;
 }
 
+void load_map_add(struct load *load, struct multimap *map, int64_t key)
+{
+	if (!load->failure && !multimap_add(map, key, &load->mem))
+		load->failure = fail(FAIL_MEMORY);
+}
+
+static void map_entries(struct load *load)
+{
+	load->entry_ids = (struct multimap){0};
+	for (size_t i = 0; i < load->index.count; i++)
+		load_map_add(load, &load->entry_ids, load->index.entries[i].id);
+}
+
 static void change_document(struct load *load, struct str name, struct str text)
 {
 	struct store_document *changed = grow(load, load->changed, sizeof(*changed),
@@ -78,6 +93,7 @@ static void change_document(struct load *load, struct str name, struct str text)
 	load->changed = changed;
 	changed[load->changed_count++] =
 		(struct store_document){DOCUMENT_DEFINITION, name, text, load->now_ms};
+	load_map_add(load, &load->changed_names, hash_to_int(name));
 }
 
 static struct str owners_name(struct load *load, int64_t id)
@@ -134,6 +150,7 @@ void load_read_index(struct load *load)
 	load->failure = kept.result;
 	load->stored = kept.kept;
 	load->changed_count = load->entries_capacity = 0;
+	load->changed_names = (struct multimap){0};
 	if (load->failure)
 		return;
 	if (kept.kept.document_count)
@@ -143,6 +160,7 @@ void load_read_index(struct load *load)
 		load->stored_ms = MAX(load->stored_ms, kept.kept.documents[i].updated_ms);
 	load->failure = definition_index_read(text_of(load, STR(DEFINITION_INDEX)), &load->mem,
 					      &load->index);
+	map_entries(load);
 	for (size_t i = 0; !load->failure && i < load->index.count; i++)
 		restore_entry(load, load->index.entries[i]);
 }
@@ -181,20 +199,17 @@ bool load_owns(const struct load *load, const struct definition_entry *entry)
 
 bool load_is_first_entry(const struct load *load, size_t index)
 {
-	for (size_t i = 0; i < index; i++) {
-		if (load->index.entries[i].id == load->index.entries[index].id)
-			return false;
-	}
-	return load->index.entries[index].id != 0;
+	int64_t id = load->index.entries[index].id;
+
+	return id && multimap_first(&load->entry_ids, id) == index;
 }
 
 struct definition_entry *load_find_entry(struct load *load, int64_t id)
 {
-	for (size_t i = 0; i < load->index.count; i++) {
+	multimap_for_each (i, &load->entry_ids, id) {
 		struct definition_entry *entry = &load->index.entries[i];
 
-		if (entry->id == id &&
-		    (load_owns(load, entry) || entry->flags & DEFINITION_VERSION_1))
+		if (load_owns(load, entry) || entry->flags & DEFINITION_VERSION_1)
 			return entry;
 	}
 	return NULL;
@@ -207,11 +222,9 @@ static struct definition_entry *find_replaceable(struct load *load, int64_t id)
 	bool is_in_use = false;
 	size_t projects = 0;
 
-	for (size_t i = 0; i < load->index.count; i++) {
+	multimap_for_each (i, &load->entry_ids, id) {
 		struct definition_entry *entry = &load->index.entries[i];
 
-		if (entry->id != id)
-			continue;
 		if (!(entry->flags & DEFINITION_SERVED) && !load_owns(load, entry) &&
 		    (!id || is_in_use || (entry->ends_ms && entry->ends_ms <= load->now_ms)))
 			last = entry;
@@ -221,7 +234,7 @@ static struct definition_entry *find_replaceable(struct load *load, int64_t id)
 	return projects >= PROJECTS_MAX || (id && load->index.count >= LARGE_INDEX) ? last : NULL;
 }
 
-static struct definition_entry *append_entry(struct load *load)
+static struct definition_entry *append_entry(struct load *load, int64_t id)
 {
 	struct definition_index *index = &load->index;
 	struct definition_entry *entries =
@@ -229,6 +242,7 @@ static struct definition_entry *append_entry(struct load *load)
 
 	if (index->count == DEFINITION_ENTRIES_MAX)
 		load->failure = FAIL_LIMIT;
+	load_map_add(load, &load->entry_ids, id);
 	if (load->failure)
 		return NULL;
 	index->entries = entries;
@@ -247,16 +261,16 @@ struct definition_entry *load_add_entry_of(struct load *load, struct definition_
 {
 	struct definition_entry *place;
 
-	for (size_t i = 0; i < load->index.count; i++) {
+	multimap_for_each (i, &load->entry_ids, entry.id) {
 		place = &load->index.entries[i];
-		if (place->id == entry.id && place->project == project)
+		if (place->project == project)
 			return place;
 	}
 	place = find_replaceable(load, entry.id);
 	if (place && entry.id)
 		add_former_owner(load, place);
 	if (!place)
-		place = append_entry(load);
+		place = append_entry(load, entry.id);
 	if (!place)
 		return NULL;
 	*place = entry;
@@ -293,16 +307,26 @@ bool load_read_definition(struct load *load, int64_t id, struct arena *mem,
 	return !load->failure;
 }
 
-void load_remove_definition(struct load *load, int64_t id)
+void load_remove_definitions(struct load *load, bool (*is_obsolete)(struct load *load, int64_t id))
 {
+	struct multimap removed = {0};
 	size_t kept = 0;
 
+	for (size_t i = 0; !load->failure && i < load->index.count; i++) {
+		int64_t id = load->index.entries[i].id;
+
+		if (!load_is_first_entry(load, i) || !is_obsolete(load, id))
+			continue;
+		load_map_add(load, &removed, id);
+		change_document(load, definition_document_name(id, &load->mem), STR(""));
+		if (text_of(load, owners_name(load, id)).len)
+			change_document(load, owners_name(load, id), STR(""));
+	}
 	for (size_t i = 0; i < load->index.count; i++) {
-		if (load->index.entries[i].id != id)
+		if (multimap_first(&removed, load->index.entries[i].id) == MULTIMAP_END)
 			load->index.entries[kept++] = load->index.entries[i];
 	}
 	load->index.count = kept;
-	change_document(load, definition_document_name(id, &load->mem), STR(""));
-	if (text_of(load, owners_name(load, id)).len)
-		change_document(load, owners_name(load, id), STR(""));
+	if (removed.count)
+		map_entries(load);
 }

@@ -2,6 +2,7 @@
 #ifndef GATE_SERVER_CHANGES_LOAD_H
 #define GATE_SERVER_CHANGES_LOAD_H
 
+#include "base/multimap.h"
 #include "gate/known_keys.h"
 #include "gate/server/changes/changes.h"
 
@@ -21,17 +22,12 @@ enum risk {
 
 enum { RISKS_COUNTED = 100000 };
 
-/* Of one action. Each stored definition is compared with all of these, so they are kept small. */
-struct own_definition {
-	int64_t id;
-	struct key_outline outline;
-};
-
 struct load {
 	struct gate *gate;
 	struct settings *settings;
-	struct known_keys *keys; /* in the settings' memory */
-	struct own_definition *own;
+	struct known_keys *keys;			     /* in the settings' memory */
+	struct multimap action_ids, outlines[OUTLINE_PARTS]; /* of `keys`, by its own definitions */
+	size_t *overlaps;				     /* see load_find_overlaps() */
 	struct arena mem;
 	int64_t now_ms;
 	int64_t project, flags; /* as in a definition_entry */
@@ -45,6 +41,7 @@ struct load {
 	struct definition_index index; /* as it will be if the file loads */
 	struct store_document *changed;
 	size_t changed_count, changed_capacity, entries_capacity;
+	struct multimap entry_ids, changed_names;
 
 	size_t risk_count;
 	unsigned risks;
@@ -55,6 +52,8 @@ struct load {
 };
 
 /* index.c */
+/* Sets `failure` if there is no memory. */
+void load_map_add(struct load *load, struct multimap *map, int64_t key);
 void load_read_index(struct load *load);
 /* 0, also if nothing has changed; STORE_LOST; a failure. */
 [[nodiscard]] int load_write_index(struct load *load, struct store_administration audit);
@@ -73,13 +72,15 @@ void load_add_definition(struct load *load, struct key_definition *definition);
 bool load_has_definition(struct load *load, int64_t id);
 [[nodiscard]] bool load_read_definition(struct load *load, int64_t id, struct arena *mem,
 					struct key_definition *out);
-void load_remove_definition(struct load *load, int64_t id);
+void load_remove_definitions(struct load *load, bool (*is_obsolete)(struct load *load, int64_t id));
 
 /* risks.c */
 /* Calls `visit` for each live key until it returns false. Returns the number of pages. */
 size_t load_visit_keys(struct load *load, struct store_live_keys *page,
 		       bool (*visit)(void *context, const struct live_key *key, struct arena *mem),
 		       void *context);
+/* Fills `overlaps` with the actions that may get a request of `old`, and returns their number. */
+size_t load_find_overlaps(struct load *load, const struct key_definition *old);
 /* The action that would get this write of `old`; or NULL. */
 const struct action_keys *load_find_action(const struct load *load,
 					   const struct key_definition *old, struct str path,

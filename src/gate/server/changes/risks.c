@@ -25,7 +25,6 @@ struct comparison {
 	struct load *load;
 	struct key_definition old;
 	bool is_own;	   /* this project has used it */
-	bool is_current;   /* the file has it */
 	bool is_contained; /* an action with all its parts gets all its requests */
 	bool is_weakened;  /* an action that lacks a part may get some */
 	bool has_moved;	   /* its action has another address */
@@ -89,6 +88,34 @@ const struct action_keys *load_find_action(const struct load *load,
 			best = keys;
 	}
 	return best;
+}
+
+/* Only the actions that agree with the rarest part of its outline are compared with it. */
+size_t load_find_overlaps(struct load *load, const struct key_definition *old)
+{
+	const struct multimap *best = NULL;
+	int64_t outline[OUTLINE_PARTS], keys[2] = {OUTLINE_ANY};
+	size_t fewest = SIZE_MAX, count = 0;
+
+	key_definition_outline(old, outline);
+	for (size_t part = 0; part < OUTLINE_PARTS; part++) {
+		const struct multimap *map = &load->outlines[part];
+		size_t agreeing =
+			multimap_estimate(map, outline[part]) + multimap_estimate(map, OUTLINE_ANY);
+
+		if (outline[part] != OUTLINE_ANY && agreeing < fewest) {
+			best = map;
+			keys[1] = outline[part];
+			fewest = agreeing;
+		}
+	}
+	for (size_t n = 0; n < 2; n++) {
+		multimap_for_each (i, best, keys[n]) {
+			if (key_definitions_overlap(&load->keys->actions[i].own, old))
+				load->overlaps[count++] = i;
+		}
+	}
+	return count;
 }
 
 static void explain(struct load *load, const struct store_operation *write, enum risk risk,
@@ -203,18 +230,14 @@ static bool check_key(void *context, const struct live_key *key, struct arena *m
 static void compare(struct comparison *it)
 {
 	const struct settings *settings = it->load->settings;
-	struct key_outline outline = key_definition_outline(&it->old);
 
-	for (size_t i = 0; i < settings->action_count; i++) {
-		const struct own_definition *own = &it->load->own[i];
+	for (size_t n = load_find_overlaps(it->load, &it->old); n--;) {
+		size_t i = it->load->overlaps[n];
 		const struct action_keys *keys = &it->load->keys->actions[i];
 		const struct key_definition *now = &keys->own;
 		struct str base;
 
-		it->is_current |= own->id == it->old.id;
-		if (!key_outlines_agree(own->outline, outline) ||
-		    !key_definitions_overlap(now, &it->old) ||
-		    (settings->actions[i].is_inherited && !now->id && !it->is_own))
+		if (settings->actions[i].is_inherited && !now->id && !it->is_own)
 			continue;
 		base = action_keys_base_at(keys, &it->old);
 		if (!base.at || !str_equal(base, it->old.base_path))
@@ -229,22 +252,13 @@ static void compare(struct comparison *it)
 
 static void end_entries(struct load *load, int64_t id, int64_t ends_ms, bool of_any_project)
 {
-	for (size_t i = 0; i < load->index.count; i++) {
+	multimap_for_each (i, &load->entry_ids, id) {
 		struct definition_entry *entry = &load->index.entries[i];
 
-		if (entry->id == id && (of_any_project || load_owns(load, entry)) &&
+		if ((of_any_project || load_owns(load, entry)) &&
 		    (!entry->ends_ms || entry->ends_ms > ends_ms))
 			entry->ends_ms = ends_ms;
 	}
-}
-
-static bool is_in_file(const struct load *load, int64_t id)
-{
-	for (size_t i = 0; i < load->settings->action_count; i++) {
-		if (load->own[i].id == id)
-			return true;
-	}
-	return false;
 }
 
 /* The index is edited as if the risks were accepted, and is stored only if they are. */
@@ -252,9 +266,9 @@ static void check_definition(struct load *load, struct definition_entry stored)
 {
 	struct definition_entry *own = load_find_entry(load, stored.id);
 	struct comparison it = {.load = load, .is_own = own != NULL};
-	bool may_free;
+	bool is_current = multimap_first(&load->action_ids, stored.id) != MULTIMAP_END, may_free;
 
-	if (own && !own->ends_ms && own->checked == load->shape && is_in_file(load, stored.id))
+	if (own && !own->ends_ms && own->checked == load->shape && is_current)
 		return;
 	if (!load_read_definition(load, stored.id, &load->mem, &it.old))
 		return;
@@ -270,11 +284,11 @@ static void check_definition(struct load *load, struct definition_entry stored)
 	if (own) {
 		own->flags |= it.risks;
 		/* Until its end is stored, it can take keys that the next pass must count. */
-		own->checked = may_free && !it.is_current && own->ends_ms != ENDED && !it.risks
+		own->checked = may_free && !is_current && own->ends_ms != ENDED && !it.risks
 				       ? 0
 				       : load->shape;
 	}
-	if (it.is_current)
+	if (is_current)
 		return;
 	/* Keys that it took from now on would be free under this file, and nobody accepted that. */
 	if (may_free)
@@ -296,11 +310,10 @@ static bool is_obsolete(struct load *load, int64_t id)
 {
 	bool has_keys = false;
 
-	for (size_t i = 0; i < load->index.count; i++) {
+	multimap_for_each (i, &load->entry_ids, id) {
 		const struct definition_entry *entry = &load->index.entries[i];
 
-		if (entry->id == id &&
-		    (!entry->ends_ms || entry->ends_ms > load->now_ms - COMMIT_MS))
+		if (!entry->ends_ms || entry->ends_ms > load->now_ms - COMMIT_MS)
 			return false;
 	}
 	load_visit_keys(load, &(struct store_live_keys){.term = id}, note_key, &has_keys);
@@ -309,18 +322,12 @@ static bool is_obsolete(struct load *load, int64_t id)
 
 void load_check_definitions(struct load *load)
 {
-	bool is_settled = load->now_ms - load->stored_ms > COMMIT_MS;
-
+	if (load->now_ms - load->stored_ms > COMMIT_MS)
+		load_remove_definitions(load, is_obsolete);
 	for (size_t i = 0; !load->failure && i < load->index.count; i++) {
 		const struct definition_entry entry = load->index.entries[i];
 
-		if (!load_is_first_entry(load, i))
-			continue;
-		if (is_settled && is_obsolete(load, entry.id)) {
-			load_remove_definition(load, entry.id);
-			i--;
-		} else if (!(entry.flags & DEFINITION_VERSION_1)) {
+		if (load_is_first_entry(load, i) && !(entry.flags & DEFINITION_VERSION_1))
 			check_definition(load, entry);
-		}
 	}
 }

@@ -27,6 +27,20 @@ static struct key_definition definition_at(size_t n, struct arena *mem)
 	return definition;
 }
 
+static bool outlines_agree(const struct key_definition *a, const struct key_definition *b)
+{
+	int64_t first[OUTLINE_PARTS], second[OUTLINE_PARTS];
+
+	key_definition_outline(a, first);
+	key_definition_outline(b, second);
+	assert_true(first[0] != OUTLINE_ANY);
+	for (size_t i = 0; i < OUTLINE_PARTS; i++) {
+		if (first[i] != second[i] && first[i] != OUTLINE_ANY && second[i] != OUTLINE_ANY)
+			return false;
+	}
+	return true;
+}
+
 static void test_outlines(void **state)
 {
 	struct key_definition all[DEFINITIONS];
@@ -38,8 +52,7 @@ static void test_outlines(void **state)
 		all[n] = definition_at(n, &mem);
 	for (size_t n = 0; n < (size_t)DEFINITIONS * DEFINITIONS; n++) {
 		const struct key_definition *a = &all[n / DEFINITIONS], *b = &all[n % DEFINITIONS];
-		bool agree =
-			key_outlines_agree(key_definition_outline(a), key_definition_outline(b));
+		bool agree = outlines_agree(a, b);
 
 		assert_true(agree || !key_definitions_overlap(a, b));
 		overlapping += key_definitions_overlap(a, b);
