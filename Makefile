@@ -315,7 +315,7 @@ bench-config: build ## measure config check, start-up and reload with 800 and 8,
 bench-mcp: build ## measure MCP calls beside mcp-proxy; needs micromamba
 	@tools/setup bench
 	@tests/interop/setup
-	$(PYTHON) bench/mcp/run.py
+	$(PYTHON) bench/mcp/run.py $(BASELINE:%=--baseline %)
 
 bench-run: build ## measure the intercepting proxy of counterfoil run
 	@tools/setup test

@@ -6,6 +6,9 @@ The parts are:
     stored   writes with a business key, through the proxy listener, with many writes stored
     file     a warm `run -- true` with a large unchanged file
     roots    a warm `run -- true` with and without CA variables
+    starts   a first and a warm `run -- true` with 800 and 8,000 keyed actions
+    memory   the gateway after runs from 1 and from 64 checkouts
+    calls    30 and 300 parallel MCP calls of 20 kB under a profile
 
 Prints one Markdown table of medians. In parentheses is the median of each round's ratio to what the target names.
 Exits with 1 if a goal is missed.
@@ -15,20 +18,23 @@ import contextlib
 import dataclasses
 import statistics
 import sys
+from collections.abc import Callable
 from pathlib import Path
 
 import full_store
+import growth
 import host
 import keyed
 import warm_run
 from fleet import Bench
 from host import BASELINE, CURRENT
-from rounds import Rounds, figure, print_row, ratios, take_turns
+from rounds import Rounds, Sample, figure, print_row, ratios, take_turns
 
 PEER = 'Node peer'
 ACTIONS = 1000
 
 Results = dict[str, Rounds]  # by workload
+Part = Callable[[Path, contextlib.ExitStack, argparse.Namespace], Results]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -51,6 +57,14 @@ GOALS = [
     Goal('All CPU for a warm `run -- true`, no CA variables, ms', 'No variables', 'total'),
     Goal('The same with `SSL_CERT_FILE`, ms', 'One variable', 'total', '≤', 1.2, 'No variables'),
     Goal('The same with five CA variables, ms', 'Five variables', 'total', '≤', 1.2, 'No variables'),
+    Goal("Gateway's CPU for a first start, 800 keyed actions, ms", '800 actions', 'first'),
+    Goal('The same with 8,000, ms', '8,000 actions', 'first', '≤', 12, '800 actions'),
+    Goal("Gateway's CPU for a warm start, 800 keyed actions, ms", '800 actions', 'warm'),
+    Goal('The same with 8,000, ms', '8,000 actions', 'warm', '≤', 12, '800 actions'),
+    Goal(f'Memory after a run with {growth.CHECKOUT_ACTIONS} actions, MiB', 'One checkout', 'memory'),
+    Goal('The same after runs from 64 checkouts, MiB', '64 checkouts', 'memory', '≤', 2, 'One checkout'),
+    Goal("Gateway's CPU for 30 parallel calls of 20 kB under a profile, ms", '30 calls', 'cpu'),
+    Goal('The same for 300, ms', '300 calls', 'cpu', '≤', 12, '30 calls'),
 ]
 
 
@@ -87,7 +101,21 @@ def measure_roots(folder: Path, stack: contextlib.ExitStack, options: argparse.N
         'No variables': {}, 'One variable': {'SSL_CERT_FILE': variables['SSL_CERT_FILE']}, 'Five variables': variables})
 
 
-PARTS = {'keyed': measure_keyed, 'stored': measure_stored, 'file': measure_file, 'roots': measure_roots}
+def at_sizes(measure: Callable[[Path, Path, int], Sample], sizes: dict[str, int]) -> Part:
+    def part(folder: Path, _: contextlib.ExitStack, options: argparse.Namespace) -> Results:
+        programs = host.programs(options)
+        subjects = {f'{workload}/{name}': (binary, folder, size)
+                    for workload, size in sizes.items() for name, binary in programs.items()}
+        rounds = take_turns(subjects, options.rounds, lambda subject: measure(*subject))
+        return {workload: {name: rounds[f'{workload}/{name}'] for name in programs} for workload in sizes}
+    return part
+
+
+PARTS: dict[str, Part] = {
+    'keyed': measure_keyed, 'stored': measure_stored, 'file': measure_file, 'roots': measure_roots,
+    'starts': at_sizes(growth.starts, {'800 actions': 800, '8,000 actions': 8000}),
+    'memory': at_sizes(growth.checkouts, {'One checkout': 1, '64 checkouts': 64}),
+    'calls': at_sizes(growth.parallel_calls, {'30 calls': 30, '300 calls': 300})}
 
 
 def ratio(goal: Goal, results: Results, subject: str) -> float | None:
