@@ -95,7 +95,7 @@ def running(command: list[str], log: pathlib.Path) -> Iterator[int]:
 
 
 def wrapper_mib(binary: str, folder: pathlib.Path) -> float:
-    with subprocess.Popen([binary, 'mcp', '--config', str(folder / 'counterfoil.yaml'), '--name', 'local', '--wrap', '--',
+    with subprocess.Popen([binary, 'mcp', '--config', folder / 'counterfoil.yaml', '--name', 'local', '--wrap', '--',
                            *SERVER], text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as wrapper:
         assert wrapper.stdout
         for n in range(WRAPPER_CALLS):

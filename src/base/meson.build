@@ -20,7 +20,6 @@ sources += files(
   'log.c',
   'malloc_cache.c',
   'memory.c',
-  'multimap.c',
   'permissions.c',
   'progress.c',
   'shell_word.c',

@@ -4,6 +4,7 @@ sources += files(
   'adoption.c',
   'caps.c',
   'headers.c',
+  'multimap.c',
   'mutations.c',
   'operations.c',
   'policy.c',

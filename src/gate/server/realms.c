@@ -13,11 +13,11 @@
 #include "gate/server/realms.h"
 
 #include "base/err.h"
-#include "base/multimap.h"
 #include "config/hosts.h"
 #include "config/mcp.h"
 #include "core/path_mask.h"
 #include "gate/caller/names.h"
+#include "gate/multimap.h"
 #include "gate/server/documents.h"
 
 #include <endian.h>

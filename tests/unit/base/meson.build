@@ -1,5 +1,5 @@
 foreach subject : ['block', 'buf', 'env', 'err', 'file_io', 'hash', 'line_wrap', 'list', 'log',
-    'malloc_cache', 'memory', 'multimap', 'str', 'terminal', 'url']
+    'malloc_cache', 'memory', 'str', 'terminal', 'url']
   test('base-' + subject,
     executable('test_base_' + subject, 'test_' + subject + '.c',
       dependencies: unit_dep),

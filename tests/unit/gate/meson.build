@@ -13,6 +13,7 @@ foreach file : [
     'upstream/test_breaker.c',
     'test_waiting.c',
     'test_headers.c',
+    'test_multimap.c',
     'test_query.c',
     'test_stored_formats.c',
     'test_problem.c',

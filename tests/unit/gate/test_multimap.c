@@ -1,5 +1,5 @@
 /* Shows that a multimap finds exactly the positions of a key, in order, however it has grown. */
-#include "base/multimap.h"
+#include "gate/multimap.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -4,8 +4,8 @@
  * The map holds only positions: the nth key that is added has position n. It lives in an arena, and
  * nothing is removed.
  */
-#ifndef BASE_MULTIMAP_H
-#define BASE_MULTIMAP_H
+#ifndef GATE_MULTIMAP_H
+#define GATE_MULTIMAP_H
 
 #include "base/arena.h"
 
