@@ -214,6 +214,7 @@ function ruleFacts(rules) {
 }
 
 const UNBLOCKED = {
+	confirm: 'under unique.confirm, its probe or the model\'s retry decides',
 	idempotent: 'it is idempotent, so an identical request runs',
 	later_success: 'an equal write succeeded after it, as unique.hold allows',
 	repeat_window: 'the repeat window has passed, so an identical request runs',

@@ -23,7 +23,7 @@
 /* Commands create this file. A gateway has no socket until it exists. */
 #define ATTACH_FILE	   "attach"
 
-enum { ATTACH_PROTOCOL = 10 };
+enum { ATTACH_PROTOCOL = 11 };
 enum { ATTACH_RETIRE_PROTOCOL = 9 }; /* every ATTACH_RETIRE is sent with this one */
 enum { ATTACH_MS = 40000, ATTACH_VERSION_SIZE = 64, ATTACH_TEXT_SIZE = 1024 };
 enum { MCP_NAME_MAX = 64, MCP_PATTERNS_SIZE = 8192, ATTACH_ENVIRONMENT_SIZE = 32768 };

@@ -473,6 +473,7 @@ static inline bool settings_has_proxy(const struct settings *settings)
 /* An upstream that `counterfoil run --profile` adds; without `url`, the file's for that host. */
 struct settings_run_upstream {
 	const char *name, *profile, *url;
+	bool confirms; /* run --confirm */
 };
 
 enum file_origin {

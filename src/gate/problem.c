@@ -342,14 +342,13 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 		 "protect. "
 		 "Where a tunnel would bypass a rule, its path must be listed in `websockets`. The "
 		 "request was not sent."},
-	[PROBLEM_POSSIBLE_REPEAT] = {"possible-repeat", 409,
+	[PROBLEM_POSSIBLE_REPEAT] = {"possible-repeat", 422,
 				     "An identical request was already made", ADVICE_STOP, 0,
-				     "Under `per: content`, a tool call that repeats a success, or "
+				     "Under `unique.confirm`, a request that repeats a success, or "
 				     "an unknown write after "
 				     "its `hold`, is refused once. It was not sent, and the "
 				     "response quotes the earlier "
-				     "result or error. Calling again sends it.",
-				     .business_key_status = 422},
+				     "result or error. Calling again sends it."},
 };
 
 const struct problem_kind *problem_kind(enum problem problem)

@@ -54,7 +54,8 @@ struct run_shared {
 	char id[RUN_ID_SIZE];
 	char client[RUN_CLIENT_MAX + 1]; /* the command's name */
 	int64_t started_ms;
-	uint16_t port; /* of its listener */
+	uint16_t port;	  /* of its listener */
+	uint8_t confirms; /* --confirm */
 	struct egress egress;
 	struct run_target targets[RUN_TARGETS_MAX];
 	atomic_size_t target_count; /* with --gateway, it grows while other threads read */

@@ -43,6 +43,9 @@ enum { BLOCKING_KIND_SHIFT = 32, BLOCKING_TIME_SHIFT = 35, BLOCKING_UNIT_MS = 10
 /* See record_is_counted_beneath(). */
 #define BLOCKING_BENEATH (UINT64_C(1) << 39)
 
+/* See record_is_left_to_model(). */
+#define BLOCKING_LEFT_TO_MODEL (UINT64_C(1) << 40)
+
 struct store_blocking blocking_of(const struct store_operation *record);
 
 /*
@@ -52,6 +55,14 @@ struct store_blocking blocking_of(const struct store_operation *record);
 bool record_is_in_call(const struct store_operation *record);
 
 /*
+ * It is unknown, and was sent under `confirm` and `hold` without an approval. So it needs no
+ * operator, and is purged after LEFT_TO_MODEL_MS. Reads state and origin.flags.
+ */
+bool record_is_left_to_model(const struct store_operation *record);
+
+static constexpr int64_t LEFT_TO_MODEL_MS = INT64_C(30) * 24 * 60 * 60 * 1000;
+
+/*
  * It is a tool call whose repeat met its HTTP write. That write's operation says whether anything
  * may have been made twice. Reads origin.flags.
  */
@@ -59,6 +70,12 @@ bool record_is_counted_beneath(const struct store_operation *record);
 
 /* It is unknown and needs no operator, but is not purged. Reads state and origin.flags. */
 bool record_is_superseded(const struct store_operation *record);
+
+/* It holds a retry, whose action has `hold` or not. Is it wrongly left off the operator's list? */
+static inline bool blocking_must_list(const struct store_operation *record, bool has_hold)
+{
+	return record_is_superseded(record) || (!has_hold && record_is_left_to_model(record));
+}
 
 /*
  * It is an unknown tool call that was sent with unique.hold and without an approval, and `answer`

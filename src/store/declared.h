@@ -69,10 +69,11 @@ struct store_declared {
 	int64_t attempt;  /* digest of the request's attempt, under `per: task`; or 0 */
 
 	bool is_per_content;
-	int64_t settle_ms; /* with that: of the action's probe; or 0 */
-	bool has_hold;	   /* the action has unique.hold, */
-	int64_t hold_ms;   /* of this length */
-	bool is_in_call;   /* with a hold of 0: see record_is_in_call() */
+	int64_t settle_ms;     /* with that: of the action's probe; or 0 */
+	bool has_hold;	       /* the action has unique.hold, */
+	int64_t hold_ms;       /* of this length */
+	bool is_in_call;       /* with a hold of 0: see record_is_in_call() */
+	bool is_left_to_model; /* see record_is_left_to_model() */
 
 	enum declared_step step;
 	int64_t seen; /* `found` of the claim that the step was decided from */
@@ -83,7 +84,7 @@ struct store_declared {
 	const struct hash *replayed_key; /* or NULL */
 	const struct hash *signer_key;	 /* only for a new operation; or NULL */
 	int64_t first_content;		 /* or 0 */
-	bool lists_target; /* with DECLARED_LOOK: it is superseded, but holds this retry */
+	bool lists_target;		 /* with DECLARED_LOOK: see blocking_must_list() */
 	const struct store_operation
 		*known; /* completed; its response is not read again. Or NULL */
 

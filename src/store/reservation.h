@@ -9,16 +9,15 @@
 enum reservation_state : uint8_t {
 	RESERVATION_ENDED,
 	RESERVATION_ACTIVE,
-	RESERVATION_RECENT,    /* it ended with a success, but this tool call is refused once */
+	RESERVATION_RECENT,    /* it ended with a success, but this request is refused once */
 	RESERVATION_PAST_HOLD, /* `hold` ended it, and the write is still unknown */
-	RESERVATION_UNWARNED,  /* likewise, but this tool call is refused once */
+	RESERVATION_UNWARNED,  /* likewise, but this request is refused once */
 };
 
 struct reservation {
 	enum reservation_state state;
 	int64_t end_ms;	     /* the deadline, also if it ended earlier; INT64_MAX: none yet */
 	int64_t hold_end_ms; /* the deadline that `hold` sets; or 0 */
-	int64_t commit_ms;   /* with RESERVATION_UNWARNED: how long to wait for a late commit */
 };
 
 struct reservation_write {
@@ -44,17 +43,18 @@ struct first_lookup {
 
 struct reservation_request {
 	struct first_lookup first;
-	bool is_tool_call;
-	bool is_in_call;	/* see record_is_in_call() */
-	bool awaits_probe;	/* with that: reconciliation may still decide the write */
-	bool repeats_key;	/* it has the write's idempotency key */
-	bool repeats_lost_call; /* see enclosing_call_repeats() */
+	bool confirms;		  /* see request_confirms() */
+	bool is_in_call;	  /* see record_is_in_call() */
+	bool awaits_probe;	  /* with either: reconciliation may still decide the write */
+	bool is_warned_elsewhere; /* the rule of its tool call, or of a write beneath it, applies */
+	bool repeats_key;	  /* it has the write's idempotency key */
+	bool repeats_lost_call;	  /* see enclosing_call_repeats() */
 
 	/* It was received before this gateway wrote a response that the store had recorded. */
 	bool precedes_result, precedes_warning;
 };
 
-/* A NULL `request` stands for a new tool call whose caller has had no warning. */
+/* A NULL `request` stands for a new `confirm` request whose caller has had no warning. */
 [[nodiscard]] struct reservation reservation_of(const struct reservation_write *write,
 						const struct reservation_request *request,
 						int64_t now_ms);

@@ -346,7 +346,8 @@ void drill_run_add_option(struct drill_run *drill, const char *name, const char 
 {
 	require(drill->option_count + 2 < DRILL_RUN_OPTIONS_MAX);
 	drill->options[drill->option_count++] = name;
-	drill->options[drill->option_count++] = value;
+	if (value)
+		drill->options[drill->option_count++] = value;
 }
 
 const struct run_shared *drill_run_check(const struct drill_run *drill,

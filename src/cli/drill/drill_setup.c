@@ -24,7 +24,7 @@ static void add_option(struct drill_run *drill, const struct command_option *opt
 				     STR_ARG(str_cut(str_from(value), TASK_KEPT)), random)
 				.at;
 	}
-	drill_run_add_option(drill, option->name, value);
+	drill_run_add_option(drill, option->name, option->value ? value : NULL);
 }
 
 static bool needs_task(const struct drill_setup *setup)

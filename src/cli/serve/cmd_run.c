@@ -27,6 +27,7 @@ enum {
 	OPTION_HOST,
 	OPTION_PROFILE,
 	OPTION_TASK,
+	OPTION_CONFIRM,
 	OPTION_CONFIG,
 	OPTION_DATA,
 	OPTION_GATEWAY,
@@ -65,6 +66,10 @@ static int describe(const struct command_call *call, struct supervision *run)
 		command_message("the value of %s is too long", too_long);
 		return EXIT_USAGE;
 	}
+	if (call->options[OPTION_CONFIRM] && !call->options[OPTION_PROFILE])
+		return command_misused(call->command, "--confirm needs --profile; for a file's "
+						      "action, set unique.confirm instead");
+	shared->confirms = call->options[OPTION_CONFIRM] != NULL;
 	shared->started_ms = env_wall_ms(&env_machine);
 	run_record_write_id(&env_machine, shared->started_ms, shared->id);
 	if (run->remote.url[0])

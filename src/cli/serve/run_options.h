@@ -12,7 +12,10 @@
 	 .is_list = true}, \
 	{"--task", "ID", \
 	 "name the work, such as shop/issue-49: a `per: task`\n" \
-	 "write is sent once for all runs with this ID"}
+	 "write is sent once for all runs with this ID"}, \
+	{"--confirm", NULL, \
+	 "a model reads the errors: refuse a likely repeat of\n" \
+	 "a --profile's write once, and show the first"}
 /* clang-format on */
 
 #endif

@@ -161,6 +161,8 @@ static const char *unblocked_text(struct str unblocked_by)
 		return "an equal write succeeded after it, as unique.hold allows";
 	if (str_equal(unblocked_by, STR("tool_call")))
 		return "a tool call sent it, so its probe or the next identical call decides";
+	if (str_equal(unblocked_by, STR("confirm")))
+		return "under unique.confirm, its probe or the model's retry decides";
 	if (str_equal(unblocked_by, STR("tool_error")))
 		return "the tool returned an error, and a retry is sent after unique.hold";
 	if (str_equal(unblocked_by, STR("stopped_call")))

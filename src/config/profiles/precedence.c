@@ -182,13 +182,14 @@ int profiles_adopt_undeclared(struct settings *settings)
 	return 0;
 }
 
-static bool has_profile_by_option(const struct settings_override *given, struct str upstream)
+static const struct settings_run_upstream *option_of(const struct settings_override *given,
+						     struct str upstream)
 {
 	for (size_t i = 0; given && i < given->run_upstream_count; i++) {
 		if (str_equal(upstream, str_from(given->run_upstreams[i].name)))
-			return true;
+			return &given->run_upstreams[i];
 	}
-	return false;
+	return NULL;
 }
 
 /*
@@ -199,19 +200,24 @@ int profiles_protect_markers(struct settings *settings, const struct settings_ov
 {
 	for (size_t i = 0; i < settings->action_count; i++) {
 		struct action *action = &settings->actions[i], *copy;
+		const struct settings_run_upstream *option =
+			action->upstream < settings->upstream_count
+				? option_of(given, settings->upstreams[action->upstream].name)
+				: NULL;
 
 		if (!action->is_key_optional || action->is_natural ||
 		    !(action->marker.at.len || action->downstream_key.header.len ||
 		      action->downstream_key.field.len) ||
-		    action->upstream >= settings->upstream_count ||
-		    !has_profile_by_option(given, settings->upstreams[action->upstream].name))
+		    !option)
 			continue;
 		copy = arena_alloc(&settings->mem, sizeof(*copy));
 		if (!copy)
 			return fail(FAIL_MEMORY);
 		*copy = *action;
 		copy->contract = CONTRACT_BUSINESS_KEY;
-		copy->unique = (struct rule_unique){.is_per_content = true};
+		copy->unique = (struct rule_unique){.is_per_content = true,
+						    .confirms = option->confirms,
+						    .has_hold = option->confirms};
 		copy->is_key_optional = false;
 		copy->is_implicit = true;
 		action->without_key = copy;

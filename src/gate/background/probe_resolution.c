@@ -79,9 +79,9 @@ static const char *reason_of(const struct trial *trial)
 		       "that command again with the same options";
 	if (record_is_superseded(&trial->found.operation))
 		return "an equal write succeeded after it, so check the upstream for a duplicate";
-	if (trial->found.operation.has_hold && !record_is_in_call(&trial->found.operation))
-		return "an action with `hold` has no probe; its client's retry is sent after that "
-		       "time";
+	if (trial->found.operation.has_hold && trial->policy.action &&
+	    !trial->policy.action->probe.get.len)
+		return "its action has no probe, and its client's retry is sent after `hold`";
 	return trial->policy.action && trial->policy.action->probe.get.len
 		       ? "the request was sent before the probe was declared, or lacks a value for "
 			 "it"

@@ -645,7 +645,7 @@ static struct str settled_doubt(const struct trial *trial)
 	    trial->asked_ms < next_doubt_counts_ms(&facts))
 		return STR("");
 	/* A doubt lets such a write be repeated, but the next probe may get through. */
-	if (record_is_in_call(&trial->found.operation) &&
+	if (trial->found.operation.has_hold && trial->policy.action->is_implicit &&
 	    (!trial->ask.status || trial->ask.status == 408 || trial->ask.status == 429 ||
 	     trial->ask.status >= 500))
 		return STR("");

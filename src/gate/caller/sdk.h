@@ -1,6 +1,7 @@
 /*
  * Vendor SDK detection, which decides what `client_mode: auto` means for a request.
- * The result affects only how a response is presented, never access or execution.
+ * The result affects how a response is presented, and may repeat a refusal. It never grants access
+ * or sends a write.
  */
 #ifndef GATE_CALLER_SDK_H
 #define GATE_CALLER_SDK_H

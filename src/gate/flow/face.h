@@ -32,6 +32,7 @@ struct request_input {
 	struct str retry_of;
 	bool has_retry_of;
 	bool is_transparent;   /* client_mode, resolved for this request */
+	bool is_from_sdk;      /* set only under unique.confirm */
 	bool waits_by_default; /* because of that, without Prefer: wait */
 	bool is_tool_call;     /* it may wait beyond tokens.max_wait, but never for an approval */
 	int64_t wait_ms;       /* for an operation that is still open */
@@ -101,8 +102,8 @@ struct face {
 	void (*on_wait)(struct request *request);
 	/* Optional. Has the client cancelled, or closed its side? It may still read a response. */
 	bool (*has_left)(const struct request *request);
-	/* Optional. Will the client get its server's own error in place of outcome-unknown? */
-	bool (*relays_error)(const struct request *request);
+	/* Optional. Does the result tell of an open HTTP write that the tool's server sent? */
+	bool (*has_open_write)(const struct request *request);
 	/* Optional, before a replay. True: it will call flow_wake(), and is then called again. */
 	bool (*review)(struct request *request);
 	/* Presents the result. flow_delivered() follows, even if the client has gone. */

@@ -20,6 +20,7 @@ sources += files(
   'parse.c',
   'preview.c',
   'relay.c',
+  'retry/after_hold.c',
   'retry/business_key.c',
   'retry/idempotency_key.c',
   'retry/recover.c',

@@ -7,6 +7,7 @@
  * what it then finds is its answer. Where that is found by the look before it sits down, it
  * is still in the room while it is answered, and leaves in step_90_finish.
  */
+#include "gate/flow/declared/declared.h"
 #include "gate/flow/declared/planned_send.h"
 #include "gate/flow/request.h"
 
@@ -98,6 +99,10 @@ static int64_t next_look_ms(const struct request *request)
 	const struct store_operation *write = &request->command.operation;
 	int64_t due_in_ms = write->due_ms - env_wall_ms(request->loop->env);
 
+	if (request->declared && request->decided.verdict == RETRY_AWAIT_COMMIT)
+		return MAX(MIN(remaining_ms(request),
+			       request->declared->wait.until_ms - request->loop->now_ms),
+			   1);
 	if (write->state != STATE_UNKNOWN || !record_is_scheduled(write) ||
 	    !request_next_action(request, *write).awaits_resend_by_retry)
 		return remaining_ms(request);

@@ -9,8 +9,9 @@
  * A running job is polled in the same way, because its client may know already that it has failed.
  */
 #include "gate/background/background.h"
+#include "gate/flow/declared/declared.h"
 #include "gate/flow/declared/enclosing_call.h"
-#include "gate/flow/request.h"
+#include "gate/flow/declared/wording.h"
 
 enum { FIND_OUT_SPARE_MS = 1000 }; /* for the store's part of it */
 
@@ -55,7 +56,8 @@ static enum step ask_and_sit(struct request *request)
 		return step_wait_leave(request);
 	/* A retry that may be sent after this probe must see its result. */
 	if (policy_is_declared_write(&request->policy) && request->wait_until_ms &&
-	    !enclosing_call_decides(request))
+	    !enclosing_call_decides(request) &&
+	    !(request_confirms(request) && wording_has_hold(request)))
 		longest = 1; /* tokens.max_wait is its only limit */
 	if (polls_job)
 		wished_ms = longest = poll_wait_ms(request);

@@ -1,8 +1,7 @@
-/* How long a tool call's unknown write is probed before its retry may be sent. Pure. */
+/* How long a profile's unknown write is probed before a model's retry may be sent. Pure. */
 #include "gate/next/next_action.h"
 
 #include "base/env.h"
-#include "store/blocking.h"
 
 #include <sys/param.h>
 
@@ -16,7 +15,7 @@ int64_t next_doubt_counts_ms(const struct next_facts *facts)
 	const struct action *action = facts->policy.action;
 	int64_t settled_ms = next_settled_ms(facts);
 
-	if (!action || !record_is_in_call(write))
+	if (!action || !action->is_implicit || !write->has_hold)
 		return settled_ms;
 	return MAX(settled_ms, time_add(action->rejects_repeat ? write->sent_ms : write->updated_ms,
 					facts->gained_ms + LATE_COMMIT_MS));

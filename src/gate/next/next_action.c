@@ -113,7 +113,7 @@ static bool is_sent_after_hold(const struct next_facts *facts)
 
 	if (write->state == STATE_UNKNOWN && record_is_in_call(write))
 		return facts->policy.action && !write->is_followed && !next_may_be_decided(facts);
-	return next_hold_end_ms(&facts->policy, write) != 0;
+	return next_hold_end_ms(&facts->policy, write) && !next_may_be_decided(facts);
 }
 
 /* The facts of the attempt that its client's retry would start. */
@@ -489,6 +489,10 @@ static enum next_exemption exemption_of(const struct next_facts *facts)
 		return EXEMPT_LATER_SUCCESS;
 	if (record_is_in_call(write))
 		return EXEMPT_TOOL_CALL;
+	if (record_is_left_to_model(write) && write->has_tool_error)
+		return EXEMPT_TOOL_ERROR;
+	if (record_is_left_to_model(write))
+		return record_is_stopped_call(write) ? EXEMPT_STOPPED_CALL : EXEMPT_CONFIRM;
 	if (blocking_of(write).kind == BLOCKING_IDEMPOTENT)
 		return EXEMPT_IDEMPOTENT;
 	return blocking_of(write).kind == BLOCKING_REPEATED ? EXEMPT_REPEATED
@@ -738,6 +742,12 @@ bool next_can_probe(const struct next_facts *facts)
 	       (has_search(facts->operation) || facts->expects_late_probe);
 }
 
+bool next_has_deciding_probe(const struct next_facts *facts)
+{
+	return next_can_probe(facts) && (!facts->policy.action->probe.scan.is_declared ||
+					 recovery_record_read(facts->operation->probe).marker.len);
+}
+
 /* An outage leaves no doubt on record, so it counts only once an operator would be notified. */
 bool next_may_be_decided(const struct next_facts *facts)
 {
@@ -748,7 +758,7 @@ bool next_may_be_decided(const struct next_facts *facts)
 
 	if (next_may_resend(&retry))
 		return true;
-	if (!next_can_probe(facts) || plan_question(&facts->policy, write, &unused))
+	if (!next_has_deciding_probe(facts) || plan_question(&facts->policy, write, &unused))
 		return false;
 	if (overdue_ms >= facts->policy.settings->notify.unknown_after_ms &&
 	    facts->now_ms >= next_doubt_counts_ms(facts))

@@ -95,6 +95,7 @@ enum next_exemption {
 	EXEMPT_TOOL_ERROR,
 	EXEMPT_STOPPED_CALL,
 	EXEMPT_TOOL_CALL, /* a server sent it during one */
+	EXEMPT_CONFIRM,
 	EXEMPT_LATER_SUCCESS,
 	EXEMPT_IDEMPOTENT,
 	EXEMPT_REPEATED,
@@ -173,8 +174,10 @@ static inline bool next_is_by_gateway(enum next_step step)
 
 bool next_can_probe(const struct next_facts *facts);
 
-/* May a probe or resend still decide this unknown write? If not, one from a tool call is left to
- * its retry. */
+/* A scan without a marker is left to the retry, which shows a model what it finds. */
+bool next_has_deciding_probe(const struct next_facts *facts);
+
+/* May a probe or resend still decide this unknown write? If not, `hold` leaves it to its retry. */
 bool next_may_be_decided(const struct next_facts *facts);
 
 /*

@@ -277,6 +277,12 @@ static const char *way_out_of_caller(const struct request *request)
 	return differs_in(request, decided->changed, advice);
 }
 
+bool declared_is_left_to_model(const struct request *request)
+{
+	return request->declared && request->declared->claim.is_left_to_model &&
+	       (request->role == AS_SENDER || request->command.operation.blocks_nothing);
+}
+
 const char *declared_retry_advice(const struct request *request)
 {
 	return !request_has_business_key(request) && request->input.token.len &&
@@ -316,6 +322,8 @@ static const char *way_out(const struct request *request)
 	case PROBLEM_APPROVAL_PENDING:
 		return "Once the write is approved, a retry gets its result";
 	case PROBLEM_OUTCOME_UNKNOWN:
+		if (declared_is_left_to_model(request))
+			return MODEL_ADVICE;
 		if (wording_has_hold(request))
 			return "A retry after unique.hold is sent, and may make a second write";
 		return request->recovers_itself

@@ -11,6 +11,9 @@
 /* The note of a tool call with record_is_left_to_client(). */
 #define TOOL_ERROR_ADVICE "The tool returned an error, and a retry is sent after unique.hold"
 
+/* The note of any other write with record_is_left_to_model(). */
+#define MODEL_ADVICE "Its probe or the next identical call decides"
+
 /* How to stop an identical write that follows a success. */
 #define REPEAT_ADVICE                                                                              \
 	"To stop that, use `unique: {by: [FIELD]}` if it has an ID. Otherwise add `for: 10m` "     \
@@ -18,6 +21,9 @@
 	"for the next"
 
 struct undeclared_writes;
+
+/* Does its unknown write need no operator, because a model's retry decides? */
+bool declared_is_left_to_model(const struct request *request);
 
 /* RETRY_ADVICE, unless only the client's idempotency key leads a retry to the write. */
 const char *declared_retry_advice(const struct request *request);

@@ -193,9 +193,8 @@ static void report_outcome(struct request *request)
 		else
 			declared_note_error(&own->item,
 					    declared_error_advice(&error, false, request->mem));
-		if (enclosing_call_decides(request))
-			report_set_note(&own->item,
-					STR("Its probe or the next identical call decides"));
+		if (declared_is_left_to_model(request))
+			report_set_note(&own->item, STR(MODEL_ADVICE));
 		add(request, REPORT_UNKNOWN);
 		own->item.note[0] = '\0';
 	} else if (!has_happened) {

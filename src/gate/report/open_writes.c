@@ -295,7 +295,7 @@ void open_write_review(const struct settings *settings, const struct store_comma
 			note_last_probe(find, &item);
 	} else if (write->state == STATE_UNKNOWN) {
 		item.kind = REPORT_UNKNOWN;
-		if (!record_is_in_call(write))
+		if (!record_is_in_call(write) && !record_is_left_to_model(write))
 			note_last_probe(find, &item);
 	} else if (write->state == STATE_FAILED && write->is_dispatched) {
 		describe_failure(write, &item);

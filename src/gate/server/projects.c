@@ -94,8 +94,8 @@ static int add_profiles_to_file(const char *file, struct settings_override overr
 			find_declared(first, &all[i], overrides.is_background);
 
 		if (declared)
-			all[overrides.run_upstream_count++] =
-				(struct settings_run_upstream){declared->name.at, all[i].profile};
+			all[overrides.run_upstream_count++] = (struct settings_run_upstream){
+				declared->name.at, all[i].profile, .confirms = all[i].confirms};
 	}
 	if (overrides.run_upstream_count == count)
 		return 0;

@@ -22,7 +22,7 @@ static const char *const exemptions[] = {
 	[EXEMPT_TOOL_ERROR] = "tool_error",	  [EXEMPT_LATER_SUCCESS] = "later_success",
 	[EXEMPT_IDEMPOTENT] = "idempotent",	  [EXEMPT_REPEATED] = "repeated",
 	[EXEMPT_REPEAT_WINDOW] = "repeat_window", [EXEMPT_TOOL_CALL] = "tool_call",
-	[EXEMPT_STOPPED_CALL] = "stopped_call",
+	[EXEMPT_STOPPED_CALL] = "stopped_call",	  [EXEMPT_CONFIRM] = "confirm",
 };
 
 /* In the order of enum next_remedy. */

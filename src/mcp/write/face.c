@@ -229,12 +229,9 @@ static bool has_left(const struct request *request)
 	return mcp_call_is_abandoned(request->owner);
 }
 
-static bool relays_error(const struct request *request)
+static bool has_open_write(const struct request *request)
 {
-	const struct mcp_call *call = request->owner;
-
-	return (call->response_kind && !mcp_server_writes_tell(call)) ||
-	       (call->http && call->http->relayed.status);
+	return mcp_server_writes_tell(request->owner);
 }
 
 static const struct face face = {
@@ -244,7 +241,7 @@ static const struct face face = {
 	.write_lines = write_lines,
 	.on_wait = on_wait,
 	.has_left = has_left,
-	.relays_error = relays_error,
+	.has_open_write = has_open_write,
 	.review = mcp_report_review,
 	.answer = answer,
 	.log_begin = log_call,

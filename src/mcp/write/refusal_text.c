@@ -123,6 +123,8 @@ static struct str write_facts(struct buf *out, struct mcp_call *call,
 	if (!result->problem.ends_by_itself &&
 	    !str_contains(str_from(result->problem.detail), reason_of(call, problem)))
 		mcp_write_detail(out, "Reason", reason_of(call, problem));
+	if (problem == PROBLEM_POSSIBLE_REPEAT)
+		buf_append_str(out, wording_evidence(request));
 	if (tells_unknown(call, problem) || result->outcome == OUTCOME_NOT_SENT) {
 		quoted = mcp_quote_last_error(call);
 		is_own = request->role == AS_SUBMITTER || request->forward.status;

@@ -110,6 +110,8 @@ static void add(const struct mcp_call *call, enum report_kind kind, int64_t deta
 		 record_is_left_to_client(&call->request->command.operation,
 					  call->request->policy.action))
 		report_set_note(&item, STR(TOOL_ERROR_ADVICE));
+	else if (kind == REPORT_UNKNOWN && declared_is_left_to_model(call->request))
+		report_set_note(&item, STR(MODEL_ADVICE));
 	else if (kind == REPORT_UNKNOWN)
 		declared_note_error(&item, mcp_result_error_advice(call));
 	run_report_add(report_of(call->session), &item);

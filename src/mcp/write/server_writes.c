@@ -7,6 +7,7 @@
 #include "mcp/session/server_writes.h"
 
 #include "gate/flow/declared/declared.h"
+#include "gate/flow/declared/delivery.h"
 #include "mcp/tools/tools.h"
 #include "mcp/write/notice.h"
 #include "mcp/write/quote.h"
@@ -19,6 +20,7 @@ void mcp_server_writes_begin(struct mcp_call *write)
 	const struct declared_write *declared = write->request->declared;
 
 	write->rpc.enclosing.first_op = declared ? declared->claim.first_unknown : 0;
+	write->rpc.enclosing.was_warned = declared && delivery_follows_refusal(write->request);
 	write->rpc.enclosing.needs_client = !declared && !mcp_write_given_key(write).len;
 	write->rpc.enclosing.own_op = id_op(&write->rpc.operation);
 }

@@ -147,6 +147,8 @@ static void advise_on_unknown(struct ending *it, const struct store_operation *w
 
 	if (record_is_left_to_client(write, operation_action(it->generation->settings, write)))
 		report_set_note(line, STR(TOOL_ERROR_ADVICE));
+	else if (record_is_left_to_model(write))
+		report_set_note(line, STR(MODEL_ADVICE));
 	else
 		declared_note_error(line, declared_error_advice(&write->answer, is_tool, &it->mem));
 }

@@ -167,6 +167,7 @@ static bool take_targets(struct run_upstreams *upstreams, const struct run_share
 {
 	size_t count = shared->target_count;
 
+	upstreams->confirms = shared->confirms != 0;
 	for (size_t i = 0; i < count && count <= RUN_TARGETS_MAX; i++) {
 		struct run_handover origin = {.target = shared->targets[i], .is_https = true};
 

@@ -40,7 +40,8 @@ void run_upstreams_truncate(struct run_upstreams *upstreams, size_t count)
 
 		if (origin->handover.target.profile[0])
 			upstreams->profiles[profiles++] = (struct settings_run_upstream){
-				origin->name, origin->handover.target.profile, origin->url};
+				origin->name, origin->handover.target.profile, origin->url,
+				upstreams->confirms};
 	}
 	upstreams->origin_count = count;
 	upstreams->extension.upstream_count = profiles;

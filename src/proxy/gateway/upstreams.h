@@ -15,6 +15,7 @@ struct run_origin {
 struct run_upstreams {
 	struct project_extension extension;
 	bool is_background;
+	bool confirms; /* run --confirm */
 	struct egress egress;
 	int roots_fd;
 	size_t origin_count;

@@ -32,7 +32,7 @@ bool ledger_blocks_nothing(const struct ledger *ledger, const struct store_opera
 	const struct store_blocking blocking = blocking_of(record);
 	int64_t end_ms = blocking_end_ms(record);
 
-	if (record_is_superseded(record) ||
+	if (record_is_superseded(record) || record_is_left_to_model(record) ||
 	    (record->state == STATE_UNKNOWN && record_is_in_call(record)))
 		return true;
 	return end_ms != INT64_MAX &&
@@ -43,6 +43,12 @@ bool record_is_in_call(const struct store_operation *record)
 {
 	return blocking_of(record).kind < BLOCKING_WINDOW &&
 	       record->origin.flags & BLOCKING_IN_CALL;
+}
+
+bool record_is_left_to_model(const struct store_operation *record)
+{
+	return record->state == STATE_UNKNOWN && blocking_of(record).kind < BLOCKING_WINDOW &&
+	       record->origin.flags & BLOCKING_LEFT_TO_MODEL;
 }
 
 bool record_is_counted_beneath(const struct store_operation *record)
@@ -119,6 +125,8 @@ void blocking_start(struct store_operation *record, const struct store_claim *cl
 	set_blocking(record, blocking.kind, blocking.kind == BLOCKING_WINDOW ? blocking.for_ms : 0);
 	if (claim->declared && claim->declared->is_in_call)
 		record->origin.flags |= BLOCKING_IN_CALL;
+	if (claim->declared && claim->declared->is_left_to_model && !record->is_dispatched)
+		record->origin.flags |= BLOCKING_LEFT_TO_MODEL;
 }
 
 bool record_is_stalled(const struct store_operation *record)
@@ -165,6 +173,9 @@ int64_t blocking_expiry_ms(const struct store_operation *record)
 {
 	int64_t end_ms = blocking_end_ms(record);
 
+	if (record_is_left_to_model(record))
+		return time_add(record->updated_ms,
+				MAX(record->expires_ms - record->created_ms, LEFT_TO_MODEL_MS));
 	return end_ms == INT64_MAX ? end_ms
 				   : time_add(end_ms, record->expires_ms - record->created_ms);
 }

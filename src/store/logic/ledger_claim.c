@@ -76,11 +76,13 @@ int ledger_claim(struct ledger *ledger, struct store_command *command, bool only
 static int note_retry(struct ledger *ledger, struct store_command *command,
 		      struct store_operation *record, bool *out_changes)
 {
+	const struct store_declared *declared = command->claim.declared;
+	bool must_list = blocking_must_list(record, !declared || declared->has_hold);
 	int r = 0;
 
-	if (record_is_superseded(record) && out_changes)
+	if (must_list && out_changes)
 		*out_changes = true;
-	else if (record_is_superseded(record))
+	else if (must_list)
 		r = superseded_unmark(ledger, record);
 	if (r != 0)
 		return r;

@@ -51,7 +51,7 @@ enum rule_flag {
 
 	/* See keys/content_keys.h. */
 	RULE_PER_CONTENT = 1 << 20,
-	RULE_REPEAT_REFUSED = 1 << 21, /* a tool call was told of its success or unknown outcome */
+	RULE_REPEAT_REFUSED = 1 << 21, /* a model was told of its success or unknown outcome */
 	RULE_RESENT = 1 << 22,	       /* alias_unknown_hold() says when it first became unknown */
 	RULE_FOLLOWED = 1 << 23,       /* an equal write has taken its key while it was unknown */
 	RULE_HAS_HOLD = 1 << 24,       /* its action had unique.hold when it was claimed */

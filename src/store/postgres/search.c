@@ -30,7 +30,7 @@ enum { REFUSED_SCAN_MAX = 1024 };
 	" FROM counterfoil.attempt a WHERE a.op = o.op))"
 /* ledger_blocks_nothing(), with the numbers of store/blocking.h. */
 #define BLOCKS_NOTHING \
-	"(origin_flags >> 32 & 7 < 2 AND origin_flags >> 36 & 5 <> 0" \
+	"(origin_flags >> 32 & 7 < 2 AND origin_flags >> 36 & 21 <> 0" \
 	" OR origin_flags >> 32 & 7 >= 2 AND due_ms IN (0, 9223372036854775807)" \
 	" AND (accepted_ms = 0 OR origin_flags >> 32 & 7 = 4)" \
 	" AND (origin_flags >> 32 & 7 <> 2 OR origin_flags >> 35 = 0" \

@@ -48,10 +48,10 @@ def test_each_error_is_followed_by_one_refusal(host: Host, reply: object) -> Non
         assert all(part in text(refusal) for part in ('Check now', 'Calling again sends', '504 Gateway Timeout'))
 
 
-def test_refusal_and_every_overlapping_call_wait_as_long_as_the_call_took(host: Host) -> None:
+def test_refusal_and_every_overlapping_call_wait_ten_times_as_long_as_the_call_took(host: Host) -> None:
     """tokens.max_wait, which `mcp init` lowers for approvals, does not shorten that."""
     client = connect(host, tokens={'max_wait': '20ms'})
-    failed = fail_slowly(host, client, 1)
+    failed = fail_slowly(host, client, 0.1)
     for id in [client.begin(reply=ERROR, hold=1) for _ in range(3)]:
         assert is_refused(client.result(id)) and time.monotonic() - failed > 0.99
     assert host.effects() == 1
@@ -77,7 +77,7 @@ def test_wait_ends_with_mcp_wait_or_the_age_of_the_error(host: Host, clock: Cloc
 
 def test_cancelled_call_is_not_told(host: Host) -> None:
     client = connect(host)
-    fail_slowly(host, client, 1)
+    fail_slowly(host, client, 0.1)
     client.send(method='notifications/cancelled', params={'requestId': client.begin(reply=ERROR, hold=1)})
     time.sleep(1.2)
     assert is_refused(client.call(reply=ERROR, hold=1)) and host.effects() == 1
@@ -93,18 +93,17 @@ def test_refusal_does_not_count_for_a_later_success(host: Host) -> None:
     assert host.effects() == 1
 
 
-def test_outcome_unknown_tells_the_sender(host: Host) -> None:
+def test_outcome_unknown_is_no_refusal(host: Host) -> None:
     client = connect(host)
     for effects in 1, 2:
-        assert 'Counterfoil: outcome-unknown' in text(client.call(reply=MALFORMED)) and host.effects() == effects
+        assert 'Counterfoil: outcome-unknown' in text(client.call(reply=MALFORMED))
+        assert is_refused(client.call(reply=MALFORMED)) and host.effects() == effects
 
 
-@pytest.mark.parametrize('is_held', [True, False])
-def test_held_call_has_been_told(host: Host, is_held: bool) -> None:
+def test_held_call_is_no_refusal(host: Host) -> None:
     connect(host, {'hold': '1m'}).call(reply=ERROR)
-    if is_held:
-        assert operation(connect(host, {'hold': '1m'}).call(reply=ERROR))['problem'] == 'outcome-unknown'
-    assert is_refused(connect(host).call(reply=ERROR)) != is_held and host.effects() == 1 + is_held
+    assert operation(connect(host, {'hold': '1m'}).call(reply=ERROR))['problem'] == 'outcome-unknown'
+    assert is_refused(connect(host).call(reply=ERROR)) and host.effects() == 1
 
 
 def test_another_caller_sees_nothing_of_the_error(host: Host) -> None:

@@ -1,7 +1,6 @@
 """`mcp_servers.NAME.profile` protects a wrapped server's own HTTP writes, and its calls report them."""
 import json
 import pathlib
-import time
 from collections.abc import Iterator
 from typing import Any
 
@@ -110,18 +109,19 @@ def test_call_and_its_write_count_once(shell: Shell, upstream: Upstream, value: 
     assert 'separate jobs' not in shell.wrapper_log.read_text()
 
 
-def test_refusal_waits_and_quotes_no_older_or_different_item(shell: Shell, upstream: Upstream) -> None:
+@pytest.mark.skipif(ON_POSTGRES or IS_STATIC, reason='it moves the clock past `settle`')
+def test_retry_waits_for_settle_and_takes_no_older_or_different_item(shell: Shell, upstream: Upstream) -> None:
+    shell.use(clock := Clock(shell.home))
     forge = Forge(upstream, COMMENTS)
-    client = connect(shell, forge)
-    forge.add(APPROVE, age=5)
-    forge.faults.append(delayed(1, answer(504)))
-    forge.faults[0].works = False  # type: ignore[attr-defined]
-    began = time.monotonic()
+    client = connect(shell, forge, mcp={'wait': '2s'})
+    forge.add(APPROVE, age=130)  # the API's clock does not move with the gateway's
+    forge.faults.append(answer(504, works=False))
     post(client, forge)
     forge.add({'body': '/approve cancel'})
+    assert is_refusal(post(client, forge), 'outcome-unknown')
+    clock.advance(125)
     refused = post(client, forge)
-    assert is_refusal(refused, 'possible-repeat') and 'equal item' not in text(refused)
-    assert time.monotonic() - began > 1.9
+    assert is_refusal(refused, 'possible-repeat') and 'equal item' not in text(refused) and forge.posts == 1
 
 
 @pytest.mark.parametrize('report', ['isError', 'rpc', 'hidden'])
@@ -332,3 +332,26 @@ def test_action_of_the_file_is_never_repeated(shell: Shell, upstream: Upstream) 
     forge.faults.append(answer(502))
     assert all(post(client, forge)['isError'] for _ in range(4)) and forge.posts == 1
     assert shell.ask('op', 'list', '--needs-operator')['operations']
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('report', ['isError', 'plain', 'rpc'])
+def test_call_and_its_write_share_one_refusal(shell: Shell, upstream: Upstream, report: str) -> None:
+    """That is the write's, which has the evidence, even if the server reports its error as a success."""
+    forge = Forge(upstream, COMMENTS)
+    client = connect(shell, forge, actions=TOOL)
+    forge.faults.append(answer(504))
+    steps = [{'url': forge.url, 'json': APPROVE}]
+    texts = [json.dumps(client.receive(client.begin('create_issue', steps=steps, report=report))) for _ in range(3)]
+    assert ['possible-repeat' in each for each in texts] == [False, True, False] and forge.posts == 2
+    assert 'https://forge.test/1' in texts[1] and 'already returned a result' not in texts[1]
+
+
+@pytest.mark.every_case
+def test_refusal_of_a_call_counts_for_its_write(shell: Shell, upstream: Upstream) -> None:
+    forge = Forge(upstream, COMMENTS)
+    route = {'route': f'POST {forge.path}', 'unique': {'per': 'content', 'confirm': True}}
+    file = shell.declare(upstreams={'default': {'url': upstream.url}}, mcp_servers={'git': {}},
+                         actions={**TOOL, 'comment': route})
+    client = start(shell, ('mcp', *file, '--host', forge.host, '--name', 'git', '--wrap', '--'))
+    assert [bool(post(client, forge).get('isError')) for _ in range(3)] == [False, True, False] and forge.posts == 2

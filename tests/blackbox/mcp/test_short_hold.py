@@ -1,4 +1,4 @@
-"""A tool's error or a stopped call needs no operator while the loaded `hold` is at most a minute."""
+"""Without `confirm`, a tool's error or a stopped call needs no operator while the loaded `hold` is at most a minute."""
 import json
 import os
 import signal
@@ -20,7 +20,7 @@ MALFORMED = {'result': 7}
 
 
 def settings(hold: str | None, **action: object) -> dict[str, object]:
-    unique = {'per': 'content', **({'hold': hold} if hold else {})}
+    unique = {'per': 'content', 'confirm': False, **({'hold': hold} if hold else {})}
     return {'version': 2, 'undeclared': 'record', 'mcp_servers': {'mail': {}},
             'actions': {'send': {'tool': 'mail/write', 'unique': unique, **action}}}
 
@@ -43,7 +43,7 @@ def asks_for_operator(host: Host) -> bool:
 
 def test_status_counts_a_call_that_was_sent_again(host: Host) -> None:
     client = connect(host, '0s')
-    for n in 1, 1, 1, 2:  # the first repeat is refused
+    for n in 1, 1, 2:
         client.receive(client.begin(n=n, reply=ERROR))
     said = host.run('status').stdout
     assert host.effects() == 3 and '1 write may have been made twice' in said and 'no action' not in said
@@ -115,7 +115,8 @@ def test_approved_call_stays_listed(host: Host) -> None:
 def test_stopped_call_needs_no_operator(host: Host, clock: Clock, hold: str, ran: int) -> None:
     """The server never responds to it, and the next call makes it unknown."""
     host.use(clock)
-    client = connect_to_slow_server(host, action={'unique': {'per': 'content', 'hold': hold}}, mcp={'wait': '5m'})
+    client = connect_to_slow_server(host, action={'unique': {'per': 'content', 'hold': hold, 'confirm': False}},
+                                    mcp={'wait': '5m'})
     first = client.begin(silent=1)
     eventually(host.effects)
     clock.advance(ran)

@@ -58,9 +58,9 @@ static struct reservation_write held_for(int64_t hold_ms)
 }
 
 /* It was received after the write's key had ended. */
-static struct reservation_request late_request(bool is_tool_call)
+static struct reservation_request late_request(bool confirms)
 {
-	return (struct reservation_request){{true, record.id}, is_tool_call};
+	return (struct reservation_request){{true, record.id}, confirms};
 }
 
 #define assert_state(write, request, now_ms, expected)                                             \
@@ -208,7 +208,7 @@ static void tool_call_is_warned_once_within_an_hour_of_the_hold(void **state)
 	assert_int_equal(reservation_of(&write, NULL, end_ms).hold_end_ms, 0);
 }
 
-static void request_within_a_call_awaits_a_probe_or_a_late_commit(void **state)
+static void request_within_a_call_awaits_a_probe_and_one_warning(void **state)
 {
 	struct reservation_write write = held_for(0);
 	struct reservation_request request = {.is_in_call = true, .awaits_probe = true};
@@ -216,10 +216,10 @@ static void request_within_a_call_awaits_a_probe_or_a_late_commit(void **state)
 	assert_state(write, &request, CHANGED + DAY, ACTIVE);
 	request.awaits_probe = false;
 	assert_state(write, &request, CHANGED, UNWARNED);
-	assert_int_equal(reservation_of(&write, &request, CHANGED + 2000).commit_ms, 3000);
-	assert_int_equal(reservation_of(&write, &request, CHANGED + 6000).commit_ms, 0);
-	record.reason_code = REASON_STOPPED;
-	assert_int_equal(reservation_of(&write, &request, CHANGED).commit_ms, 0);
+	request.is_warned_elsewhere = true;
+	assert_state(write, &request, CHANGED, PAST_HOLD);
+	request.awaits_probe = true;
+	assert_state(write, &request, CHANGED, ACTIVE);
 }
 
 int main(void)
@@ -232,7 +232,7 @@ int main(void)
 		cmocka_unit_test(tool_call_is_warned_once_within_ten_minutes_of_a_result),
 		cmocka_unit_test(hold_ends_the_reservation_even_for_a_retry),
 		cmocka_unit_test(tool_call_is_warned_once_within_an_hour_of_the_hold),
-		cmocka_unit_test(request_within_a_call_awaits_a_probe_or_a_late_commit),
+		cmocka_unit_test(request_within_a_call_awaits_a_probe_and_one_warning),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

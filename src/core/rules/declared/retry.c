@@ -50,9 +50,11 @@ static const struct row {
 	{BUSINESS,    DONE,         R(IDENTICAL),      IF_RECENT,       RETRY_POSSIBLE_REPEAT},
 	{BUSINESS,    DONE,         NOT_OWN,           IF_RECENT,       RETRY_SEND},
 
-	/* After `hold` it is free too, but a tool call is first told that its write is unknown. */
+	/* After `hold` it is free too, but a model is first told that its write is unknown. */
+	{BUSINESS,    W(UNKNOWN),   SAME_CALLER,       IF_UNSCANNED,    RETRY_SCAN},
+	{BUSINESS,    W(UNKNOWN),   SAME_CALLER,       IF_ABSENT,       RETRY_SEND},
 	{BUSINESS,    W(UNKNOWN),   SAME_CALLER,       IF_MAY_COMMIT,   RETRY_AWAIT_COMMIT},
-	{BUSINESS,    W(UNKNOWN),   SAME_CALLER,       IF_UNWARNED,       RETRY_POSSIBLE_REPEAT},
+	{BUSINESS,    W(UNKNOWN),   SAME_CALLER,       IF_UNWARNED,     RETRY_POSSIBLE_REPEAT},
 
 	/* An idempotency key stays with its first request, except in these cases. */
 	{IDEMPOTENCY, W(UNSENT),    R(OTHER_CALLER),   0,               RETRY_SEND},
@@ -117,7 +119,7 @@ bool retry_waits(enum retry_verdict verdict)
 {
 	return verdict == RETRY_AWAIT_RESPONSE || verdict == RETRY_AWAIT_DISPATCH ||
 	       verdict == RETRY_AWAIT_APPROVAL || verdict == RETRY_AWAIT_COMMIT ||
-	       verdict == RETRY_RECOVER;
+	       verdict == RETRY_SCAN || verdict == RETRY_RECOVER;
 }
 
 bool retry_may_see_write(enum retry_request request)

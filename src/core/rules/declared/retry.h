@@ -49,17 +49,16 @@ enum retry_condition : unsigned {
 	IF_ASKS_TO_WAIT = 1 << 10, /* the request has time left under Prefer: wait */
 	IF_UNPOLLED = 1 << 11, /* it has not yet seen a poll of the job, which may have failed */
 
-	/* Under `per: content`: the key ended when a client was given the result, but the request
-	 * is the first tool call since then, and that client may have timed out without saying so.
-	 */
+	/* The rest apply only under `confirm`. The key ended when a client was given the result,
+	 * but this is the first request since then, and that client may have timed out silently. */
 	IF_RECENT = 1 << 12,
 
-	/* The write's `hold` has passed, but the request is a tool call that arrived before its
-	 * caller got outcome-unknown or possible-repeat. The tool's own error says neither. */
-	IF_UNWARNED = 1 << 13,
-	/* Only with that: the write has been unknown for less time than its call took. An API that
-	 * timed out may still commit it, so the request waits, within mcp.wait. */
-	IF_MAY_COMMIT = 1 << 14,
+	/* The write is unknown, and its caller had no possible-repeat before this request. One of
+	 * these holds; see gate/flow/retry/after_hold.c. */
+	IF_UNSCANNED = 1 << 13,	 /* the request has not yet looked for it in the action's list */
+	IF_ABSENT = 1 << 14,	 /* that list lacks it, after `settle` */
+	IF_MAY_COMMIT = 1 << 15, /* an API that timed out may still commit it */
+	IF_UNWARNED = 1 << 16,
 };
 
 struct retry_facts {
@@ -77,13 +76,14 @@ enum retry_verdict {
 
 	RETRY_CANCEL, /* the unsent write is cancelled, and the request is decided again */
 	RETRY_POLL,   /* the job is polled, and the request is decided again */
+	RETRY_SCAN,   /* likewise, after a search for the write */
 
 	/* It waits while it has time, and is decided again. Otherwise it gets this problem. */
 	RETRY_AWAIT_RESPONSE, /* operation-running */
 	RETRY_AWAIT_DISPATCH, /* operation-queued */
 	RETRY_AWAIT_APPROVAL, /* approval-pending */
 	RETRY_AWAIT_JOB,      /* response-not-retained */
-	RETRY_AWAIT_COMMIT,   /* possible-repeat */
+	RETRY_AWAIT_COMMIT,   /* outcome-unknown */
 	RETRY_RECOVER,	      /* outcome-unknown; it first starts a probe or resend, if it can */
 
 	/* It gets the write's result. */

@@ -32,9 +32,15 @@ struct declared_write {
 
 	/* ../retry/business_key.c */
 	struct store_declared claim;
-	struct str credentials;		 /* for the next claim */
-	bool has_renewed;		 /* a stored request has been offered them */
-	struct operation_id warning_for; /* the write that set its wait under IF_UNWARNED */
+	struct str credentials; /* for the next claim */
+	bool has_renewed;	/* a stored request has been offered them */
+
+	/* ../retry/after_hold.c */
+	struct commit_wait {
+		struct operation_id write; /* unknown; or zero */
+		int64_t until_ms;	   /* monotonic */
+		int64_t send_ms; /* the least time that a tool call then waits for its send */
+	} wait;
 
 	/* ../retry/slots.c */
 	unsigned slot_count; /* that its claim looks at; 0: its key has only one */

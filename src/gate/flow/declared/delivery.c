@@ -7,17 +7,21 @@
 #include "gate/flow/declared/delivery.h"
 
 #include "base/err.h"
+#include "gate/caller/random_key.h"
 #include "gate/flow/declared/declared.h"
 #include "gate/flow/declared/enclosing_call.h"
-#include "gate/flow/declared/wording.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 enum { ENTRIES = 4093 };
 
-#define NOT_WRITTEN INT64_MAX
-#define WITHDRAWN   INT64_C(-1)
+#define NOT_WRITTEN  INT64_MAX
+#define WITHDRAWN    INT64_C(-1)
+#define SDK_RETRY_US INT64_C(60000000)
+
+/* In place of a report, and only in memory: see delivery_left_to_server(). */
+#define LEFT_TO_SERVER REPORTS_NOTHING
 
 struct deliveries {
 	pthread_mutex_t lock;
@@ -25,6 +29,8 @@ struct deliveries {
 		uint64_t tag;
 		int64_t written_us; /* monotonic */
 		int64_t run;	    /* see declared_write */
+		int64_t key;	    /* a digest of the request's idempotency key */
+		bool is_refusal;    /* the response was `possible-repeat` */
 	} entries[ENTRIES];
 	struct list requests; /* see deliveries_requests() */
 	struct shared_results shared[SHARED_ACTIONS_MAX];
@@ -67,7 +73,9 @@ static struct delivery_entry swap_entry(const struct request *request,
 	pthread_mutex_lock(&all->lock);
 	found = entry->tag == tag ? *entry : (struct delivery_entry){0};
 	if (found.written_us == expected_us && found.written_us != next_us)
-		*entry = (struct delivery_entry){tag, next_us, request->declared->run};
+		*entry = (struct delivery_entry){tag, next_us, request->declared->run,
+						 hash_to_int(request->declared->claim.token),
+						 request->decided.verdict == RETRY_POSSIBLE_REPEAT};
 	pthread_mutex_unlock(&all->lock);
 	return found;
 }
@@ -76,6 +84,40 @@ bool delivery_is_later(const struct request *request, const struct operation_id 
 		       enum client_report report)
 {
 	return swap_entry(request, id, report, 0, 0).written_us > request->input.began_us;
+}
+
+static enum client_report warning_of(enum operation_state state)
+{
+	return state == STATE_UNKNOWN ? REPORTS_UNKNOWN : REPORTS_REPEAT;
+}
+
+/* An SDK generates a key for each call, so a request that repeats one is no model's decision. */
+bool delivery_missed_warning(const struct request *request, const struct store_operation *write)
+{
+	const struct delivery_entry entry =
+		swap_entry(request, &write->id, warning_of(write->state), 0, 0);
+	struct str key = request->declared->claim.token;
+
+	return entry.written_us > request->input.began_us ||
+	       (entry.written_us > 0 && request->input.began_us - entry.written_us < SDK_RETRY_US &&
+		request->input.is_from_sdk && !request->input.calls && key_is_generated(key) &&
+		(entry.key == hash_to_int(key) || str_equal(key, write->token)));
+}
+
+bool delivery_follows_refusal(const struct request *request)
+{
+	const struct first_lookup *first = &request->declared->claim.lookups[0].first_lookup;
+
+	return first->was_repeat_refused &&
+	       (swap_entry(request, &first->write, REPORTS_REPEAT, 0, 0).is_refusal ||
+		swap_entry(request, &first->write, REPORTS_UNKNOWN, 0, 0).is_refusal);
+}
+
+bool delivery_left_to_server(const struct request *request, const struct store_operation *call)
+{
+	int64_t written_us = swap_entry(request, &call->id, LEFT_TO_SERVER, 0, 0).written_us;
+
+	return written_us && written_us <= request->input.began_us;
 }
 
 bool delivery_is_to_other_run(const struct request *request, const struct operation_id *id)
@@ -118,17 +160,10 @@ void delivery_add_to_settlement(struct request *request)
 	begin_report(request, REPORTS_SUCCESS);
 }
 
-/* Does its answer tell a tool's caller that the write is unknown, and that a repeat is sent? */
-static bool tells_unknown(const struct request *request)
+static bool is_left_to_server(const struct request *request)
 {
-	enum problem problem = request->result.problem.problem;
-
-	/* Beneath a call, outcome-unknown invites a repeat, so it does not count. */
-	if (enclosing_call_decides(request))
-		return problem == PROBLEM_POSSIBLE_REPEAT && enclosing_call_can_tell(request);
-	return request->input.is_tool_call && request->result.has_operation &&
-	       (problem_is_unknown(problem) || problem == PROBLEM_POSSIBLE_REPEAT) &&
-	       wording_has_hold(request) && !request->face->relays_error(request);
+	return request->role == AS_SENDER && request->face->has_open_write &&
+	       request->face->has_open_write(request);
 }
 
 static enum client_report report_of_answer(const struct request *request)
@@ -139,10 +174,15 @@ static enum client_report report_of_answer(const struct request *request)
 			    (request->role == AS_SENDER && request->policy.transport &&
 			     result->problem.problem == PROBLEM_RESPONSE_NOT_RETAINED);
 
-	if (tells_unknown(request))
+	if (request->decided.verdict == RETRY_POSSIBLE_REPEAT &&
+	    result->problem.problem == PROBLEM_POSSIBLE_REPEAT) {
+		if (enclosing_call_decides(request) && result->state == STATE_UNKNOWN &&
+		    !enclosing_call_can_tell(request))
+			return REPORTS_NOTHING;
+		return warning_of(result->state);
+	}
+	if (result->state == STATE_UNKNOWN && is_left_to_server(request))
 		return REPORTS_UNKNOWN;
-	if (result->problem.problem == PROBLEM_POSSIBLE_REPEAT && result->state != STATE_UNKNOWN)
-		return REPORTS_REPEAT;
 	return has_response && record_is_done(&request->command.operation) ? REPORTS_SUCCESS
 									   : REPORTS_NOTHING;
 }
@@ -226,7 +266,12 @@ static bool precedes_answer(struct request *request)
 			enclosing_call_give(request, report_of_answer(request));
 		return false;
 	}
-	if (!own->stored_report && !write->is_per_content && !tells_unknown(request))
+	if (own->stored_report == REPORTS_SUCCESS && has_client(request) &&
+	    is_left_to_server(request))
+		swap_entry(request, &request->result.id, LEFT_TO_SERVER, 0,
+			   env_monotonic_us(request->loop->env));
+	if (!own->stored_report && !write->is_per_content &&
+	    !(own->claim.has_hold && is_left_to_server(request)))
 		return false;
 	report = has_client(request) ? report_of_answer(request) : REPORTS_NOTHING;
 	if (!report)

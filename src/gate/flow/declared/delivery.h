@@ -1,6 +1,6 @@
 /*
  * Whether a client has been given the result of a write that is unique per content, and whether a
- * tool's caller has been told of its success or unknown outcome.
+ * model has had `possible-repeat` for its success or unknown outcome.
  *
  * The store records that before the response is written, so that the client's next request is a new
  * write on any gateway. The sender's settlement does so, and any other request in STEP_DELIVER.
@@ -34,7 +34,20 @@ size_t deliveries_list_shared(struct deliveries *all,
 bool delivery_is_later(const struct request *request, const struct operation_id *id,
 		       enum client_report report);
 
-/* Likewise for a success, if it went to a request of another run. See ../retry/slots.c. */
+/* Likewise for `possible-repeat`; or is it an SDK's automatic retry from before that refusal? */
+bool delivery_missed_warning(const struct request *request, const struct store_operation *write);
+
+/*
+ * One refusal counts for a tool call and for the HTTP writes beneath it. If the call's result tells
+ * of an open write, that write's rule alone decides the retry: an error is then stored as told, and
+ * a success is remembered by the first function. Otherwise the call's rule does, as the second
+ * tells. A restart loses both, which costs a further refusal.
+ */
+bool delivery_left_to_server(const struct request *request, const struct store_operation *call);
+bool delivery_follows_refusal(const struct request *request);
+
+/* As delivery_is_later() for a success, if it went to a request of another run. See
+ * ../retry/slots.c. */
 bool delivery_is_to_other_run(const struct request *request, const struct operation_id *id);
 
 /* The open requests that have declared_write.run, by its `link`. First worker only. */

@@ -3,14 +3,10 @@
 
 #include "core/path_mask.h"
 #include "gate/flow/declared/declared.h"
-#include "gate/flow/retry/scan.h"
+#include "gate/flow/declared/wording.h"
 #include "store/logic/ledger.h"
-#include "json/json.h"
 
 #include <stdio.h>
-#include <sys/param.h>
-
-enum { ERROR_QUOTE_MAX = 200 };
 
 #define LOST_US	    INT64_C(3600000000) /* how long a lost result waits for a retry */
 #define MAY_BE_MADE "This write may have been made. "
@@ -76,6 +72,15 @@ bool enclosing_call_can_tell(const struct request *request)
 {
 	for_each_call (call, request) {
 		if (!has_room(request, call))
+			return false;
+	}
+	return next_call(request, NULL) != NULL;
+}
+
+bool enclosing_call_was_warned(const struct request *request, const struct store_operation *write)
+{
+	for_each_call (call, request) {
+		if (!call->was_warned || id_op(&write->id) > call->own_op)
 			return false;
 	}
 	return next_call(request, NULL) != NULL;
@@ -242,26 +247,13 @@ static const char *lead_of(const struct request *request, enum problem problem)
 			   "to find out.";
 }
 
-static struct str quote_error(const struct request *request)
-{
-	const struct store_answer *error = &request->command.operation.answer;
-	struct str line = str_cut(error->body, MIN(str_find(error->body, '\n'), ERROR_QUOTE_MAX));
-
-	if (!error->status)
-		return STR("\nThe earlier call got no response.");
-	return arena_printf(request->mem, "\nThe earlier call returned: HTTP %d %.*s",
-			    error->status, STR_ARG(json_is_utf8(line) ? line : STR("")));
-}
-
 static struct str describe(const struct request *request, enum problem problem)
 {
-	bool is_repeat = problem == PROBLEM_POSSIBLE_REPEAT;
-	bool is_found = is_repeat && request->scan && request->scan->verdict == SCAN_FOUND;
 	char id[OPERATION_ID_TEXT + 1];
 
 	operation_id_write(&request->result.id, id);
-	return arena_printf(request->mem, "%s Counterfoil: %s (operation %s).%s%.*s%.*s",
-			    lead_of(request, problem), problem_kind(problem)->slug, id,
-			    is_found ? "\n" : "", STR_ARG(is_found ? request->scan->seen : STR("")),
-			    STR_ARG(is_repeat ? quote_error(request) : STR("")));
+	return arena_printf(
+		request->mem, "%s Counterfoil: %s (operation %s).%.*s", lead_of(request, problem),
+		problem_kind(problem)->slug, id,
+		STR_ARG(problem == PROBLEM_POSSIBLE_REPEAT ? wording_evidence(request) : STR("")));
 }

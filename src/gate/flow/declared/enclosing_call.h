@@ -52,6 +52,7 @@ struct enclosing_call {
 	struct buf arguments; /* canonical JSON, while it is linked */
 	/* It repeats unknown calls: id_op() of the oldest, and of its own operation. Or 0. */
 	int64_t first_op, own_op;
+	bool was_warned;   /* it follows the `possible-repeat` of its own rule */
 	bool needs_client; /* no stored result would answer its retry */
 	enum call_stage stage;
 
@@ -113,6 +114,9 @@ struct call_given *enclosing_call_given(const struct enclosing_call *call,
 
 /* Will each of its open calls take its refusal to the model, and is there one? */
 bool enclosing_call_can_tell(const struct request *request);
+
+/* Do all its calls follow a refusal of their own? That counts for a write from before them. */
+bool enclosing_call_was_warned(const struct request *request, const struct store_operation *write);
 
 /* Had its own call that write's result before it arrived? Then it asks for another write. */
 bool enclosing_call_has_result(const struct request *request, const struct operation_id *write);

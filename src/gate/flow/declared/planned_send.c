@@ -42,12 +42,12 @@ enum next_send planned_send_of(const struct request *request)
 	return next_action(&facts).send;
 }
 
-bool call_write_holds_retry(const struct request *request, const struct store_operation *write)
+bool probe_holds_retry(const struct request *request, const struct store_operation *write)
 {
 	const struct next_facts facts = facts_of(request, write);
 
 	return next_may_be_decided(&facts) ||
-	       (next_can_probe(&facts) && !request_has_reconciled(request));
+	       (next_has_deciding_probe(&facts) && !request_has_reconciled(request));
 }
 
 bool planned_send_exists(const struct request *request)

@@ -23,7 +23,7 @@ bool planned_send_finishes(const struct request *request);
  */
 bool planned_send_explain(struct request *request);
 
-/* Does a write of a tool call still hold this retry? Each retry also gets a probe of its own. */
-bool call_write_holds_retry(const struct request *request, const struct store_operation *write);
+/* Does a write's probe hold this retry beyond `hold`? Each retry also gets a probe of its own. */
+bool probe_holds_retry(const struct request *request, const struct store_operation *write);
 
 #endif

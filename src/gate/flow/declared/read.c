@@ -15,6 +15,7 @@
 #include "gate/flow/declared/wording.h"
 #include "gate/flow/parse.h"
 #include "gate/known_keys.h"
+#include "store/blocking.h"
 
 enum { GENERATED_KEY_BYTES = 16, DIGESTS_SIZE_MAX = 64 * 1024 };
 
@@ -54,6 +55,10 @@ enum step declared_read(struct request *request)
 	if (r != 0)
 		return request_problem(request, PROBLEM_OVERLOADED, MEMORY_EXHAUSTED);
 	request->declared = write;
+	/* The purge must not end a longer `hold`. */
+	write->claim.is_left_to_model = (request_confirms(request) || write->claim.is_in_call) &&
+					write->claim.has_hold &&
+					write->claim.hold_ms < LEFT_TO_MODEL_MS;
 	request->rules.has_unique = true;
 	request->rules.unique = write->key.digest;
 	request->rules.unique_ms = request->policy.action->unique.for_ms;

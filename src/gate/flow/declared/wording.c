@@ -11,6 +11,7 @@
 #include "core/text.h"
 #include "gate/flow/declared/declared.h"
 #include "gate/flow/declared/planned_send.h"
+#include "gate/flow/retry/scan.h"
 #include "store/blocking.h"
 #include "json/scan.h"
 
@@ -30,6 +31,7 @@
 #define NOT_BY_ITSELF "The gateway will not send the write by itself."
 
 enum { LEAD_MAX = 1024, HOUR_MS = 60 * 60 * 1000 };
+enum { ERROR_QUOTE_MAX = 200, RESULT_QUOTE_MAX = 500 };
 
 static const char *lead_of(const struct request *request, const struct request_result *result);
 static void add_remedy(const struct request *request, struct request_result *result);
@@ -53,7 +55,8 @@ void wording_complete(const struct request *request, struct request_result *resu
 		problem->has_advice = true;
 		problem->advice = ADVICE_SAME_KEY;
 	}
-	problem->ends_by_itself = request->input.is_tool_call && ends_by_itself(request, problem);
+	problem->ends_by_itself = (request->input.is_tool_call || request_confirms(request)) &&
+				  ends_by_itself(request, problem);
 	needs_no_operator |= problem->ends_by_itself;
 	if (!problem->lead && explain_hold(request, problem))
 		needs_no_operator |= !request->policy.action->unique.hold_ms;
@@ -62,6 +65,11 @@ void wording_complete(const struct request *request, struct request_result *resu
 		problem->after_s = seconds_until(request, lapse_ms(request));
 	if (!problem->lead)
 		problem->lead = lead_of(request, result);
+	if (request->decided.verdict == RETRY_POSSIBLE_REPEAT && !request->input.is_tool_call)
+		problem->detail =
+			arena_printf(request->mem, "%s%.*s", problem->detail ? problem->detail : "",
+				     STR_ARG(wording_evidence(request)))
+				.at;
 	/* A stored reason, such as an approver's, is rarely a sentence. */
 	if (reason.len && str_equal(reason, str_from(problem->detail)))
 		problem->detail = arena_printf(request->mem, "Reason: %s", problem->detail).at;
@@ -70,6 +78,26 @@ void wording_complete(const struct request *request, struct request_result *resu
 		problem->detail = "An operator has erased its response.";
 	else if (result->has_operation && !needs_no_operator)
 		add_remedy(request, result);
+}
+
+struct str wording_evidence(const struct request *request)
+{
+	const struct store_answer *answer = &request->command.operation.answer;
+	struct str seen = request->scan ? request->scan->seen : STR("");
+	struct str body =
+		request->result.state == STATE_UNKNOWN
+			? str_cut(answer->body, MIN(str_find(answer->body, '\n'), ERROR_QUOTE_MAX))
+			: str_cut(answer->body, RESULT_QUOTE_MAX);
+
+	seen = seen.len ? arena_printf(request->mem, "\n%.*s", STR_ARG(seen)) : STR("");
+	if (request->input.is_tool_call)
+		return seen;
+	if (!answer->status)
+		return arena_printf(request->mem, "%.*s\nThe earlier call got no response.",
+				    STR_ARG(seen));
+	return arena_printf(request->mem, "%.*s\nThe earlier call returned: HTTP %d %.*s",
+			    STR_ARG(seen), answer->status,
+			    STR_ARG(json_is_utf8(body) ? body : STR("")));
 }
 
 /* Names the change that would get a duplicate past this action. */
@@ -206,6 +234,13 @@ static const char *unknown_opening(const struct request *request,
 static const char *lead_of_hold(const struct request *request, const struct problem_facts *problem,
 				const char *from)
 {
+	if (request_confirms(request) && wording_has_hold(request))
+		return arena_printf(request->mem,
+				    "%s. " NOT_BY_ITSELF
+				    " The same request%s waits for a late write, "
+				    "and is refused once if it may make a second write.",
+				    unknown_opening(request, problem), from ? from : "")
+			.at;
 	return arena_printf(request->mem,
 			    "%s. " NOT_BY_ITSELF " If you repeat the same request%s, it is sent%s, "
 			    "and may make a second write.",

@@ -14,6 +14,10 @@ void wording_complete(const struct request *request, struct request_result *resu
 /* Is the request's write unknown, and is its retry sent after the action's `hold`? */
 bool wording_has_hold(const struct request *request);
 
+/* For `possible-repeat`: what a scan saw, and for an HTTP write its response. Lines begin with \n.
+ */
+struct str wording_evidence(const struct request *request);
+
 /* How long a client can fetch an approved result under `per: content`, as in "3h"; or empty. */
 struct str wording_fetch_time(const struct request *request);
 

@@ -73,23 +73,6 @@ static void reset_claim(struct request *request)
 	claim->lists_target = false;
 }
 
-/* The call's wait is set when it first meets the write. Only mcp.wait limits it, not max_wait. */
-static unsigned reservation_conditions(struct request *request, const struct declared_hit *hit)
-{
-	int64_t waited_ms;
-
-	if (hit->reservation.state != RESERVATION_UNWARNED)
-		return hit->reservation.state == RESERVATION_RECENT ? IF_RECENT : 0u;
-	if (!operation_id_equal(&request->declared->warning_for, &hit->record->id)) {
-		waited_ms = (env_monotonic_us(request->loop->env) - request->input.began_us) / 1000;
-		request->declared->warning_for = hit->record->id;
-		request->wait_until_ms =
-			request->loop->now_ms +
-			MIN(hit->reservation.commit_ms, request->input.wait_ms - waited_ms);
-	}
-	return IF_UNWARNED | (step_wait_is_wished(request) ? IF_MAY_COMMIT : 0u);
-}
-
 static void describe_match(struct request *request, struct retry *retry)
 {
 	const struct declared_match *match = &retry->match;
@@ -100,7 +83,9 @@ static void describe_match(struct request *request, struct retry *retry)
 	retry->facts.write = hit->write;
 	retry->facts.request = relation_of(match);
 	retry->facts.conditions =
-		(hit->is_unreported ? IF_UNREPORTED : 0u) | reservation_conditions(request, hit) |
+		(hit->is_unreported ? IF_UNREPORTED : 0u) |
+		(hit->reservation.state == RESERVATION_RECENT ? IF_RECENT : 0u) |
+		after_hold_conditions(request, hit) |
 		(hit->write == WRITE_UNSENT && fits_operation(request, hit) ? IF_CONTINUABLE : 0u);
 	request->decided.write = hit->record->id;
 	request->decided.is_keyed_retry = match->is_keyed_retry;
@@ -277,19 +262,20 @@ static void decide_reservation(const struct request *request, struct declared_lo
 	const struct store_declared *claim = &request->declared->claim;
 	struct declared_hit *hit = &lookup->hit;
 	const struct store_operation *write = hit->record;
-	struct reservation_request facts = {lookup->first_lookup, request->input.is_tool_call,
+	struct reservation_request facts = {lookup->first_lookup, request_confirms(request),
 					    claim->is_in_call};
 
 	if (!write || reservation_is_active(hit->reservation))
 		return; /* no request can end a reservation */
-	facts.awaits_probe = claim->is_in_call && reservation_is_past_hold(hit->reservation) &&
-			     call_write_holds_retry(request, write);
+	facts.awaits_probe = (facts.confirms || facts.is_in_call) &&
+			     reservation_is_past_hold(hit->reservation) &&
+			     probe_holds_retry(request, write);
+	facts.is_warned_elsewhere = enclosing_call_was_warned(request, write) ||
+				    delivery_left_to_server(request, write);
 	facts.repeats_key = has_client_key(claim, write);
 	facts.repeats_lost_call = enclosing_call_repeats(request, write);
 	facts.precedes_result = delivery_is_later(request, &write->id, REPORTS_SUCCESS);
-	facts.precedes_warning =
-		delivery_is_later(request, &write->id,
-				  hit->write == WRITE_UNKNOWN ? REPORTS_UNKNOWN : REPORTS_REPEAT);
+	facts.precedes_warning = delivery_missed_warning(request, write);
 	hit->reservation = reservation_of(&hit->stored, &facts, claim->found_ms);
 }
 
@@ -362,7 +348,8 @@ static bool is_better(const struct declared_match *match, const struct declared_
 	return match->hit->is_declared && is_retry_of(match) && !is_retry_of(best);
 }
 
-/* After its `hold`, a write stops only a tool call of its own caller, until that has been told. */
+/* After its `hold`, a write stops only a `confirm` request of its own caller, until that has been
+ * told. */
 static bool is_passed(const struct declared_match *match)
 {
 	enum reservation_state state = match->hit->reservation.state;
@@ -519,7 +506,7 @@ static bool plan_notes(struct request *request, const struct declared_match *mat
 	if ((is_result || retry_waits(verdict)) && operation_is_open(write->state) &&
 	    !own->has_renewed)
 		own->credentials = request->input.caller.credential_lines;
-	claim->lists_target = retry_waits(verdict) && record_is_superseded(write);
+	claim->lists_target = retry_waits(verdict) && blocking_must_list(write, claim->has_hold);
 	return claim->replayed_key || claim->first_content || claim->lists_target ||
 	       own->credentials.len;
 }

@@ -6,6 +6,7 @@
 
 #include "gate/background/plan.h"
 #include "gate/flow/declared/planned_send.h"
+#include "gate/flow/declared/wording.h"
 #include "gate/flow/keys/client_key.h"
 
 static int64_t upstream_wait_ms(const struct request *request)
@@ -21,7 +22,10 @@ static bool can_find_out(const struct request *request)
 	       request->command.operation.job.accepted_ms;
 }
 
-/* Waits for a probe or resend that is due in time, or else says how long to wait. */
+/*
+ * Waits for a probe or resend that is due in time, or else says how long to wait.
+ * A model cannot sleep, so under `confirm` with `hold` its retry always waits.
+ */
 static enum step await_recovery(struct request *request, enum problem problem)
 {
 	const struct store_operation *write = &request->command.operation;
@@ -33,7 +37,8 @@ static enum step await_recovery(struct request *request, enum problem problem)
 	if (!request->probe_doubt.len && !planned_send_finishes(request) &&
 	    step_wait_is_wished(request) && can_find_out(request) && write->due_ms &&
 	    (write->due_ms - now_ms < request->wait_until_ms - request->loop->now_ms ||
-	     plan_is_probing(&request->policy, write, now_ms)))
+	     plan_is_probing(&request->policy, write, now_ms) ||
+	     (request_confirms(request) && wording_has_hold(request))))
 		return STEP_WAIT;
 	request->result.outcome = OUTCOME_UNKNOWN;
 	request_problem(request,

@@ -45,11 +45,14 @@ enum { SLOTS_ADDED = 1 };
 /* Is that write's result another request's, so that this one needs a write of its own? */
 bool slots_is_taken(const struct request *request, const struct store_operation *write);
 
+/* In after_hold.c: the conditions from IF_UNSCANNED on, and the steps of their verdicts. */
+unsigned after_hold_conditions(struct request *request, const struct declared_hit *hit);
+enum step after_hold_scan(struct request *request);
+enum step after_hold_wait(struct request *request);
+void after_hold_explain(struct request *request);
+
 /* RETRY_RECOVER; in recover.c. */
 enum step retry_recover(struct request *request);
-
-/* Should the refusal of an unknown write's repeat quote what a scan finds? In scan.c. */
-bool step_scan_is_due(const struct request *request);
 
 static inline bool go_to(enum step step, enum step *out_step)
 {

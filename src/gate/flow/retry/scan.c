@@ -10,10 +10,9 @@
 #include "core/rules/recovery_record.h"
 #include "core/rules/template.h"
 #include "gate/background/late_probe.h"
-#include "gate/flow/declared/enclosing_call.h"
-#include "gate/flow/retry/retry.h"
 #include "gate/next/next_action.h"
 #include "gate/project.h"
+#include "gate/tap.h"
 #include "store/logic/ledger.h"
 
 #include <sys/param.h>
@@ -42,12 +41,6 @@ struct scan_step {
 
 static void on_found(struct store_command *found);
 static void conclude(struct request *request);
-
-bool step_scan_is_due(const struct request *request)
-{
-	return enclosing_call_decides(request) && request->policy.action->probe.scan.created.len &&
-	       recovery_record_read(request->command.operation.probe).unmarked.len;
-}
 
 enum step scan_write(struct request *request, const struct operation_id *write, enum step next)
 {
@@ -235,7 +228,9 @@ static void on_found(struct store_command *found)
 		flow_wake(request);
 		return;
 	}
-	settle_ms = search->policy.action->probe.settle_ms;
+	settle_ms = search->policy.action->probe.settle_ms -
+		    tap_skipped_ms(request->worker->gate->tap, search->policy.action,
+				   &found->operation.id);
 	left_ms = found->operation.updated_ms + settle_ms - env_wall_ms(request->loop->env);
 	if (!step->pause_ms)
 		step->settled_ms = request->loop->now_ms + MIN(left_ms, settle_ms);
@@ -322,8 +317,10 @@ static void conclude(struct request *request)
 	const struct ask *ask = &search->ask;
 	struct write_scan *scan = request->scan;
 	bool knows_others = search->list.result == 0 && !search->list.page.has_more;
+	bool has_list = status_class_has(ask->inquiry->found, ask->status);
 	/* A cached list shows an earlier time. */
-	int64_t counts_ms = step->settled_ms + MIN(ask->freshness.age_ms, ask->inquiry->settle_ms);
+	int64_t counts_ms = step->settled_ms +
+			    (has_list ? MIN(ask->freshness.age_ms, ask->inquiry->settle_ms) : 0);
 	const struct new_item *item;
 	struct str seen;
 

@@ -9,7 +9,6 @@
 #include "base/err.h"
 #include "gate/background/background.h"
 #include "gate/flow/preview.h"
-#include "gate/flow/retry/scan.h"
 #include "gate/flow/withholding.h"
 #include "store/logic/rules.h"
 
@@ -182,38 +181,22 @@ static enum step refuse_other_task(struct request *request)
 		      "new key for a different write.");
 }
 
-static enum step refuse_after_error(struct request *request)
+/* The face quotes the response, which may be an error or a declined confirmation. */
+static enum step refuse_once(struct request *request)
 {
 	struct problem_facts *problem = &request->result.problem;
 
 	refuse(request, OUTCOME_REFUSED, PROBLEM_POSSIBLE_REPEAT, NULL);
-	problem->has_advice = true;
-	problem->advice = ADVICE_SAME_KEY;
+	if (request->result.state == STATE_UNKNOWN) {
+		after_hold_explain(request);
+		return STEP_ANSWER;
+	}
 	problem->lead =
-		arena_printf(request->mem,
-			     "An identical call failed, but may have made its write, so this call "
-			     "was not sent. "
-			     "Check now whether the write was made. Calling again sends the "
-			     "call%s, and makes a "
-			     "second write if the first made one.",
-			     request->command.operation.is_asked ? " after a new approval" : "")
-			.at;
-	return step_scan_is_due(request) ? scan_write(request, &request->result.id, STEP_ANSWER)
-					 : STEP_ANSWER;
-}
-
-/* The face quotes the response, which may be an error or a declined confirmation. */
-static enum step refuse_once(struct request *request)
-{
-	if (request->result.state == STATE_UNKNOWN)
-		return refuse_after_error(request);
-	refuse(request, OUTCOME_REFUSED, PROBLEM_POSSIBLE_REPEAT,
-	       "Do that only if a second one is wanted, or if the result says that nothing was "
-	       "done.");
-	request->result.problem.lead =
 		"An identical call already returned a result, so this call was not sent. Check "
 		"that result first, and use it if this was a retry. Calling again sends the call, "
 		"and makes a second write if the first made one.";
+	problem->detail = "Do that only if a second one is wanted, or if the result says that "
+			  "nothing was done.";
 	return STEP_ANSWER;
 }
 
@@ -261,8 +244,10 @@ static enum step next_step(struct request *request, const struct retry *retry)
 		return step_approve_or_wait(request);
 	case RETRY_AWAIT_JOB:
 		return step_wait_is_wished(request) ? STEP_WAIT : not_retained(request);
+	case RETRY_SCAN:
+		return after_hold_scan(request);
 	case RETRY_AWAIT_COMMIT:
-		return STEP_WAIT;
+		return after_hold_wait(request);
 	case RETRY_RECOVER:
 		return retry_recover(request);
 	case RETRY_REPLAY:

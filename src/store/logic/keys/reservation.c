@@ -18,9 +18,9 @@
  * `hold`, which ends the reservation even for the write's own retries. Under `per: content`, `for`
  * also runs while the write is unknown.
  *
- * A model cannot tell that its repeated tool call would make a second write. So for a while after a
- * result or a `hold`, such a call is refused once, as a warning. A call counts as warned only if it
- * was received after that refusal. Otherwise one of two parallel calls would pass.
+ * A model cannot tell that its repeated request would make a second write. So under `confirm`, for
+ * a while after a result or a `hold`, it is refused once, as a warning. It counts as warned only if
+ * it was received after that refusal. Otherwise one of two parallel requests would pass.
  *
  * The store asks first, without the request, and its result is part of what the next claim must
  * find unchanged. The worker asks again with the request and the store's time, and passes that
@@ -47,7 +47,6 @@ static bool warns_of_success(const struct reservation_write *write,
 static enum reservation_state state_after_hold(const struct reservation_write *write,
 					       const struct reservation_request *request,
 					       int64_t now_ms);
-static int64_t commit_ms(const struct store_operation *record, int64_t now_ms);
 
 struct reservation reservation_of(const struct reservation_write *write,
 				  const struct reservation_request *request, int64_t now_ms)
@@ -65,8 +64,6 @@ struct reservation reservation_of(const struct reservation_write *write,
 		it.state = RESERVATION_ACTIVE;
 	else if (warns_of_success(write, request, now_ms))
 		it.state = RESERVATION_RECENT;
-	if (it.state == RESERVATION_UNWARNED)
-		it.commit_ms = commit_ms(record, now_ms);
 	return it;
 }
 
@@ -175,15 +172,11 @@ static bool warns_of_success(const struct reservation_write *write,
 	const struct store_operation *record = write->record;
 	int64_t done_ms = record->job.accepted_ms ? record->job.accepted_ms : record->updated_ms;
 
-	if (request && (!request->is_tool_call || follows_warning(request)))
+	if (request &&
+	    (!request->confirms || request->is_warned_elsewhere || follows_warning(request)))
 		return false;
 	return has_ended_with_result(write) && write_is_done(write->state) && !write->is_freed &&
 	       !record->is_followed && now_ms - done_ms < RECENT_MS;
-}
-
-static int64_t unknown_for_ms(const struct store_operation *record, int64_t now_ms)
-{
-	return MAX(now_ms - record->updated_ms, 0);
 }
 
 static enum reservation_state state_after_hold(const struct reservation_write *write,
@@ -194,21 +187,14 @@ static enum reservation_state state_after_hold(const struct reservation_write *w
 
 	if (record->is_followed)
 		return RESERVATION_PAST_HOLD;
-	if (request && request->is_in_call && request->awaits_probe)
+	if (request && request->awaits_probe)
 		return RESERVATION_ACTIVE;
-	if (request && !request->is_tool_call && !request->is_in_call)
+	if (request &&
+	    (request->is_warned_elsewhere || !(request->confirms || request->is_in_call)))
 		return RESERVATION_PAST_HOLD;
 	if (request && follows_warning(request) && record->was_repeat_refused &&
 	    !precedes_write(write, request))
 		return RESERVATION_PAST_HOLD;
-	return unknown_for_ms(record, now_ms) < write->hold_ms + HOUR_MS ? RESERVATION_UNWARNED
-									 : RESERVATION_PAST_HOLD;
-}
-
-/* An API that timed out may still commit the write, for as long again as its call took. */
-static int64_t commit_ms(const struct store_operation *record, int64_t now_ms)
-{
-	if (record->reason_code == REASON_STOPPED)
-		return 0; /* it has had that time since its stop */
-	return MAX(record->updated_ms - record->sent_ms - unknown_for_ms(record, now_ms), 0);
+	return now_ms - record->updated_ms < write->hold_ms + HOUR_MS ? RESERVATION_UNWARNED
+								      : RESERVATION_PAST_HOLD;
 }

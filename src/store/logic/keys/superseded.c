@@ -114,7 +114,7 @@ int superseded_mark_beneath(struct ledger *ledger, int64_t op)
 
 int superseded_unmark(struct ledger *ledger, struct store_operation *write)
 {
-	write->origin.flags &= ~BLOCKING_SUPERSEDED;
+	write->origin.flags &= ~(BLOCKING_SUPERSEDED | BLOCKING_LEFT_TO_MODEL);
 	write->blocks_nothing = false;
 	return ledger->rows->origin_flags_put(ledger, id_op(&write->id), write->origin.flags);
 }

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-static constexpr unsigned CONDITIONS_END = IF_MAY_COMMIT << 1;
+static constexpr unsigned CONDITIONS_END = IF_UNWARNED << 1;
 
 typedef void check_fn(const struct retry_facts *facts, enum retry_verdict verdict);
 

@@ -1,0 +1,139 @@
+/*
+ * What a model's retry gets once `hold` has passed, while its write is still unknown.
+ *
+ * A model can judge evidence, but cannot sleep. So the retry waits for a late commit, watching the
+ * action's list if it has a scan, and is then refused once with what the gateway saw. Only a list
+ * without the write at `settle` lets it pass untold.
+ *
+ * Each wait ends at a time that the write fixes, so a client that keeps timing out gets through.
+ */
+#include "gate/flow/retry/retry.h"
+
+#include "gate/flow/declared/enclosing_call.h"
+#include "gate/flow/retry/scan.h"
+
+#include <sys/param.h>
+
+/* An API that timed out may still commit the write, for this many times as long as it took. */
+enum { COMMIT_FACTOR = 10 };
+
+static void begin_wait(struct request *request, const struct declared_hit *hit);
+static enum scan_verdict verdict_of(const struct request *request);
+static int64_t waited_ms(const struct request *request);
+
+unsigned after_hold_conditions(struct request *request, const struct declared_hit *hit)
+{
+	struct commit_wait *wait = &request->declared->wait;
+	int64_t now_ms = request->loop->now_ms;
+	bool has_scan = request->policy.action->probe.scan.is_declared;
+	bool is_held = hit->reservation.hold_end_ms > request->declared->claim.found_ms &&
+		       reservation_is_active(hit->reservation) && has_scan &&
+		       request_confirms(request);
+
+	if (!is_held && hit->reservation.state != RESERVATION_UNWARNED)
+		return 0;
+	if (!operation_id_equal(&wait->write, &hit->record->id))
+		begin_wait(request, hit);
+	if (is_held) {
+		wait->until_ms =
+			now_ms + hit->reservation.hold_end_ms - request->declared->claim.found_ms;
+		return IF_MAY_COMMIT;
+	}
+	if (has_scan && !request->scan)
+		return IF_UNSCANNED;
+	if (verdict_of(request) == SCAN_ABSENT && !record_is_unconfirmed(hit->record)) {
+		/* With no time left for the send, a tool's result would take a further call. */
+		request->input.wait_ms =
+			MAX(request->input.wait_ms, waited_ms(request) + wait->send_ms);
+		return IF_ABSENT;
+	}
+	if (verdict_of(request) == SCAN_EARLY) {
+		wait->until_ms = now_ms + request->scan->settles_in_ms;
+		request->wait_until_ms = 0; /* the scan has used it up */
+		return IF_MAY_COMMIT;
+	}
+	return verdict_of(request) == SCAN_UNAVAILABLE && now_ms < wait->until_ms ? IF_MAY_COMMIT
+										  : IF_UNWARNED;
+}
+
+static enum scan_verdict verdict_of(const struct request *request)
+{
+	return request->scan ? request->scan->verdict : SCAN_UNAVAILABLE;
+}
+
+static int64_t waited_ms(const struct request *request)
+{
+	return (env_monotonic_us(request->loop->env) - request->input.began_us) / 1000;
+}
+
+/* Only mcp.wait limits a tool call here, because `mcp init` lowers max_wait for approvals. */
+static void begin_wait(struct request *request, const struct declared_hit *hit)
+{
+	const struct store_operation *write = hit->record;
+	const struct settings *settings = request->policy.settings;
+	bool is_call = request->input.is_tool_call || enclosing_call_decides(request);
+	int64_t now_ms = request->loop->now_ms, left_ms;
+	int64_t commit_ms = MIN(COMMIT_FACTOR * (write->updated_ms - write->sent_ms),
+				is_call ? settings->mcp.wait_ms : settings->tokens.max_wait_ms);
+
+	if (is_call)
+		request->wait_until_ms = now_ms + request->input.wait_ms - waited_ms(request);
+	left_ms = request->wait_until_ms - now_ms;
+	commit_ms -= MAX(request->declared->claim.found_ms - write->updated_ms, 0);
+	if (write->reason_code == REASON_STOPPED)
+		commit_ms = 0; /* it has had its time since its stop */
+	if (commit_ms <= left_ms + left_ms / 10)
+		commit_ms = MIN(commit_ms, left_ms); /* the rest is not worth another call */
+	request->declared->wait =
+		(struct commit_wait){write->id, now_ms + commit_ms, request->input.wait_ms / 5};
+	request->scan = NULL;
+}
+
+enum step after_hold_scan(struct request *request)
+{
+	request->has_waited = true;
+	if (scan_write(request, &request->decided.write, STEP_RECLAIM) == STEP_SCAN)
+		return STEP_SCAN;
+	return request_problem(request, PROBLEM_OVERLOADED, NULL);
+}
+
+enum step after_hold_wait(struct request *request)
+{
+	int64_t left_ms = request->declared->wait.until_ms - request->loop->now_ms;
+	struct problem_facts *problem = &request->result.problem;
+
+	if (step_wait_is_wished(request))
+		return STEP_WAIT;
+	request->result.outcome = OUTCOME_UNKNOWN;
+	request_problem(request, PROBLEM_OUTCOME_UNKNOWN, NULL);
+	problem->after_s = (int)MAX((left_ms + 999) / 1000, 1);
+	problem->lead =
+		arena_printf(
+			request->mem,
+			"An earlier identical write may have been made, and can still appear "
+			"for %d s. This call was not sent. The same call again waits for that.",
+			problem->after_s)
+			.at;
+	return STEP_ANSWER;
+}
+
+void after_hold_explain(struct request *request)
+{
+	struct problem_facts *problem = &request->result.problem;
+	bool is_found = verdict_of(request) == SCAN_FOUND;
+
+	problem->has_advice = request->input.is_tool_call; /* an HTTP client would retry unasked */
+	problem->advice = ADVICE_SAME_KEY;
+	problem->lead =
+		arena_printf(request->mem,
+			     "%s This call was not sent. Calling again sends the call%s, and makes "
+			     "a second write%s.",
+			     is_found
+				     ? "An identical call failed, but its write seems to have been "
+				       "made."
+				     : "An identical call failed, but may have made its write. "
+				       "Check now whether it did.",
+			     request->command.operation.is_asked ? " after a new approval" : "",
+			     is_found ? "" : " if the first made one")
+			.at;
+}
