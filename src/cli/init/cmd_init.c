@@ -136,9 +136,6 @@ static bool read_parts(const struct command_call *call, size_t index, struct ini
 	}
 	if (rule->search.settings.len || choices->all.may_ask)
 		return true;
-	if (rule->search.marker.len)
-		return refuse(call, OPTION_MARKER, rule->search.marker,
-			      "add the --search that lists these writes");
 	return !rule->finish.len || choices->has_profiles ||
 	       refuse(call, OPTION_FINISH, rule->finish,
 		      "the gateway sends a write again only if a search proves it absent; add "

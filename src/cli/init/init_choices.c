@@ -438,6 +438,8 @@ static void complete_for_model(struct init_choices *choices, struct init_write *
 		widen(choices, write,
 		      str_after(shape_guess_names(write->route, request->response, choices->mem),
 				STR(" ")));
+	if (!choices->all.max_wait.len)
+		choices->all.max_wait = STR(INIT_MODEL_WAIT);
 	if (request->key) /* its profile resends it safely */
 		write->rule.hold = STR("");
 }

@@ -42,6 +42,7 @@ struct draft {
 	struct arena *mem;
 	struct buf *out;
 	bool lacks_finish; /* that the user asked for */
+	bool has_guessed;
 };
 
 static bool is_tool(const struct entry *entry)
@@ -209,35 +210,82 @@ static void write_servers(const struct draft *draft)
 	}
 }
 
+/* The first of init's own guesses that shows the writes; or NULL. */
+static const char *guess_search(struct draft *draft, const struct entry *entry,
+				const struct searched_writes *writes, struct str *out_lines)
+{
+	struct init_search search = {.is_guess = true, .marker = writes->write->rule.search.marker};
+	enum search_kind kind =
+		search.marker.len || writes->write->rule.confirms ? SEARCH_SCAN : SEARCH_BY_KEY;
+	struct str line,
+		lists = init_lists_guess(writes, snippet_path(&entry->snippet, &line), draft->mem);
+
+	if (lists.len && !draft->has_guessed)
+		fputs("Looking for each write's list, with GET requests to the watched hosts.\n",
+		      stderr);
+	draft->has_guessed |= lists.len > 0;
+	while (lists.len && str_split(&lists, '\n', &line)) {
+		if (!search_read(line, kind, draft->mem, &search.settings) &&
+		    init_search_run(&search, writes, draft->mem, out_lines))
+			return arena_str(draft->mem, line).at;
+	}
+	return NULL;
+}
+
+/* A search that the user gives replaces a guess, which can prove no absence. */
+static enum search_proof find_search(struct draft *draft, const struct entry *entry,
+				     struct init_write *write, bool can_search,
+				     struct str *out_lines)
+{
+	struct init_rule *rule = &write->rule;
+	bool may_ask = can_search && draft->all->may_ask &&
+		       (write->asks_search || rule->confirms || rule->search.settings.len ||
+			rule->finish.len);
+	const struct searched_writes writes = {draft->all->trace,
+					       write->accepted,
+					       write->accepted_count,
+					       entry->snippet.action,
+					       draft->all->file,
+					       buf_str(draft->out),
+					       write,
+					       may_ask};
+	enum search_proof proof = SEARCH_PROVED_NOTHING;
+
+	rule->file = writes.file_name;
+	if (can_search && !rule->search.settings.len)
+		write->list = guess_search(draft, entry, &writes, out_lines);
+	do {
+		if (rule->search.settings.len && writes.count)
+			proof = init_search_run(&rule->search, &writes, draft->mem, out_lines);
+		if (proof || !may_ask || (write->list && rule->confirms))
+			break;
+		command_message(
+			write->list ? "%s is listed, but only your own search can prove it absent"
+				    : "found no list that shows %s",
+			write->route.at);
+		rule->search = (struct init_search){.marker = rule->search.marker};
+	} while (init_rule_ask(rule, INIT_SEARCH, draft->mem));
+	write->list = proof ? NULL : write->list;
+	return write->list ? SEARCH_PROVED_FOUND : proof;
+}
+
 static void write_recovery(struct draft *draft, const struct entry *entry)
 {
 	struct init_write write = *entry->write;
 	struct init_rule *rule = &write.rule;
 	bool needs_probe = !write.request->has_probe && !write.request->key &&
-			   !rule->downstream_key.len && !rule->hold.len;
-	bool may_ask = needs_probe && draft->all->may_ask && init_recovery_can_search(&write) &&
-		       (write.asks_search || rule->search.settings.len || rule->finish.len);
-	struct searched_writes writes = {draft->all->trace,
-					 write.accepted,
-					 write.accepted_count,
-					 entry->snippet.action,
-					 draft->all->file,
-					 buf_str(draft->out),
-					 &write,
-					 may_ask};
-	enum search_proof proof = SEARCH_PROVED_NOTHING;
+			   !rule->downstream_key.len && (!rule->hold.len || rule->confirms);
 	struct str lines = STR("");
+	enum search_proof proof = find_search(
+		draft, entry, &write, needs_probe && init_recovery_can_search(&write), &lines);
 
-	rule->file = writes.file_name;
-	do {
-		if (rule->search.settings.len && writes.count)
-			proof = init_search_run(&rule->search, &writes, draft->mem, &lines);
-		if (proof || !may_ask)
-			break;
-		command_message("%s has no probe yet", write.route.at);
-		rule->search = (struct init_search){.marker = rule->search.marker};
-	} while (init_rule_ask(rule, INIT_SEARCH, draft->mem));
 	buf_append_str(draft->out, lines);
+	if (rule->confirms) {
+		if (!proof && write.accepted_count && !write.request->action.len)
+			init_outcome_write_reference(write.accepted[0], draft->mem, draft->out);
+		entry->write->recovery = proof ? "list" : NULL;
+		return;
+	}
 	if (proof)
 		entry->write->recovery = proof == SEARCH_PROVED_BOTH ? "probe" : "found only";
 	if (write.wants_finish && (proof == SEARCH_PROVED_BOTH || write.request->has_probe))

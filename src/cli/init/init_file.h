@@ -24,6 +24,7 @@ struct init_write {
 	size_t accepted_count;
 	bool asks_search;  /* when there is a file to try it with */
 	bool wants_finish; /* if it can have that, unlike with --finish */
+	const char *list;  /* the guessed search that its probe has; or NULL */
 	struct init_notes *notes;
 	int number;	      /* in the table */
 	const char *recovery; /* for the table, if its search or `finish` decides that; or NULL */
@@ -77,8 +78,10 @@ bool init_recovery_can_search(const struct init_write *write);
 void init_recovery_advise(const struct init_write *write, enum search_proof proof,
 			  struct arena *mem);
 
-/* init_outcome.c: an action's succeeded_when, and a tool's failed_when. */
+/* init_outcome.c: an action's succeeded_when and response.reference, and a tool's failed_when. */
 void init_outcome_write(const struct init_write *write, struct buf *out);
+void init_outcome_write_reference(const struct traced_request *write, struct arena *mem,
+				  struct buf *out);
 void init_outcome_write_rejections(struct str tool, struct buf *out);
 
 /* init_token.c: advises --same-user for each declared write whose credential was fetched. */

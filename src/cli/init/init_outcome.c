@@ -343,6 +343,25 @@ void init_outcome_write(const struct init_write *write, struct buf *out)
 	arena_fini(&mem);
 }
 
+/* An ID counts beside the request's fields. Elsewhere it may be the author's. */
+void init_outcome_write_reference(const struct traced_request *write, struct arena *mem,
+				  struct buf *out)
+{
+	const struct json_value *response =
+		response_json(write->response_type, write->response, mem, NULL);
+	struct str pointer = search_find_reference(response, NULL, mem), shown = {0}, beside = {0};
+	struct search_sample sample = {response_json(STR(""), write->payload.body, mem, NULL),
+				       .hit = response};
+
+	if (pointer.len <= strlen("/id") || write->kind != TRACED_HTTP)
+		return;
+	search_add_same(&sample, &shown, mem);
+	sample.hit = json_at(response, str_cut(pointer, pointer.len - strlen("/id")));
+	search_add_same(&sample, &beside, mem);
+	if (beside.len || !shown.len)
+		buf_printf(out, "    response: {reference: \"%s\"}\n", pointer.at);
+}
+
 /* The texts are those of TypeScript's SDK 1, of its SDK 2 and Python's Server, and of FastMCP. */
 void init_outcome_write_rejections(struct str tool, struct buf *out)
 {

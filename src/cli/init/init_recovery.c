@@ -7,7 +7,6 @@
 #include "base/shell_word.h"
 #include "cli/init/init_file.h"
 #include "config/settings/values.h"
-#include "core/rules/inquiry.h"
 
 #define SUGGESTED   INIT_FINISH_SUGGESTED
 #define TRY_ANOTHER "keep this rule, or try another --search (docs/reference/probes.md)"
@@ -64,35 +63,12 @@ static const char *rule_of(const struct init_write *write, const char *ending, s
 	return text.at ? text.at : "";
 }
 
-/* A guess for the user to adapt: many APIs list their records where they create them. */
-static const char *search_of(const struct init_write *write, struct arena *mem)
-{
-	const struct rule_unique *key = &write->rule.named.unique;
-	struct str text =
-		write->request->kind == TRACED_HTTP
-			? arena_printf(mem, "GET %s", str_after(write->route, STR(" ")).at)
-		: write->request->kind == TRACED_TOOL ? STR("tool:NAME JSON")
-						      : STR("POST PATH JSON");
-	char separator = '?';
-
-	for (size_t i = 0; write->request->kind == TRACED_HTTP && !rule_allows_equal_writes(key) &&
-			   i < key->count;
-	     i++) {
-		if (!key->by[i].pointer.len)
-			continue;
-		text = arena_printf(mem, "%.*s%c%.*s={%.*s}", STR_ARG(text), separator,
-				    STR_ARG(inquiry_last_step(key->by[i].pointer)),
-				    STR_ARG(key->by[i].name));
-		separator = '&';
-	}
-	return text.at ? text.at : "";
-}
-
 void init_recovery_advise(const struct init_write *write, enum search_proof proof,
 			  struct arena *mem)
 {
 	const struct rule_unique *key = &write->rule.named.unique;
 	bool is_tool = write->request->kind == TRACED_TOOL;
+	const char *list = write->list;
 
 	if (proof == SEARCH_PROVED_BOTH) {
 		if (!is_tool)
@@ -107,14 +83,18 @@ void init_recovery_advise(const struct init_write *write, enum search_proof proo
 				  STR(""));
 		return;
 	}
+	if (!list && write->request->kind == TRACED_HTTP && rule_allows_equal_writes(key))
+		list = arena_printf(mem, "GET %s", str_after(write->route, STR(" ")).at).at;
 	init_note(
 		write,
-		proof && write->notes->is_collecting ? TRY_ANOTHER
+		write->list ? "a guessed list proves no absence. If it hides nothing, use"
+		: proof && write->notes->is_collecting ? TRY_ANOTHER
 		: proof ? "a write that never arrived waits for an operator. Either " TRY_ANOTHER
 			: "no probe, so an unknown outcome waits for an operator. Either keep this "
 			  "rule, or add a --search (docs/reference/probes.md)",
 		arena_printf(mem, "--protect %s --search %s%s%s",
-			     SHELL_WORD(rule_of(write, "", mem)), SHELL_WORD(search_of(write, mem)),
+			     SHELL_WORD(rule_of(write, "", mem)),
+			     SHELL_WORD(list ? list : "REQUEST"),
 			     rule_allows_equal_writes(key) ? " --marker FIELD" : "",
 			     is_tool || !has_long_period(write) ? "" : " --finish " SUGGESTED));
 	if (key->is_per_content)
@@ -125,7 +105,7 @@ void init_recovery_advise(const struct init_write *write, enum search_proof proo
 
 bool init_recovery_can_search(const struct init_write *write)
 {
-	return write->accepted_count && (write->rule.search.marker.len ||
+	return write->accepted_count && (write->rule.search.marker.len || write->rule.confirms ||
 					 !rule_allows_equal_writes(&write->rule.named.unique));
 }
 

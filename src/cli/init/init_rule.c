@@ -219,6 +219,8 @@ static const char *read_finish(struct init_rule *rule, struct str text)
 	if (is_tool(rule))
 		return "the gateway cannot finish a tool call, whose server ends with its client; "
 		       "remove it";
+	if (rule->confirms)
+		return "with `confirm`, only the model's retry sends a missing write; remove it";
 	if (rule->search.settings.len && !rule->search.marker.len &&
 	    rule_allows_equal_writes(&rule->named.unique))
 		return "without a business key in `by`, only --search with --marker can prove a "

@@ -4,11 +4,12 @@
  * Each proposal is loaded as a file and run by the gateway's own code. `found` is kept only if that
  * finds a written key and no unused one. `absent` is kept only if it also finds every written key.
  * A scan takes the same steps with markers for keys, and has `consistent` for `absent`.
+ * One without a marker is kept if it finds the written items.
  */
 #include "cli/init/init_search.h"
 
 #include "cli/command.h"
-#include "cli/init/init_file.h"
+#include "cli/init/init_attempt.h"
 #include "core/query.h"
 #include "core/rules/json_edit.h"
 #include "core/rules/reshape.h"
@@ -16,8 +17,6 @@
 #include "core/rules/template.h"
 #include "core/rules/tool_call.h"
 #include "core/text.h"
-#include "drill/search/search.h"
-#include "drill/search/search_runner.h"
 #include "gate/upstream/key_values.h"
 #include "gate/upstream/searched_values.h"
 
@@ -25,40 +24,6 @@
 #include <sys/param.h>
 
 enum { FIRST_PAUSE_MS = 100, LAST_PAUSE_MS = 3200, EXTRAS_MAX = 24 };
-
-struct attempt {
-	struct init_search *search;
-	const struct searched_writes *writes;
-	struct arena mem;
-	struct search_runner runner;
-	const struct action *action;
-	struct str why;	  /* the first reason to leave out a part */
-	int pause_ms;	  /* the next wait for an index that lags */
-	int64_t began_ms; /* when the command started */
-
-	struct search_sample samples[SEARCH_SAMPLES_MAX]; /* of the writes that were found */
-	struct store_request written[SEARCH_SAMPLES_MAX];
-	struct operation_id marked_as[SEARCH_SAMPLES_MAX];
-	struct searched_value *searched[SEARCH_SAMPLES_MAX];
-	struct store_request unused[RULE_PARTS_MAX]; /* each differs from a write in one value */
-	size_t count, unused_count, chosen;
-	const struct json_value *unused_answer; /* to the chosen one, if it was a success */
-	int unused_status;
-	bool is_parent_unused; /* the chosen one differs in a route parameter */
-
-	/* The proposal. Each entry of a list follows ", ". */
-	struct search_place place;
-	struct search_scan scan;
-	struct search_response response;
-	struct str fields, from, to, ignored, incomplete, lines;
-	struct search_values values;
-	bool has_absent, has_leftovers;
-};
-
-static bool is_scan(const struct attempt *it)
-{
-	return it->search->marker.len > 0;
-}
 
 static const struct json_value *ask_written(struct attempt *it, size_t index)
 {
@@ -80,13 +45,6 @@ static const struct json_value *ask_unused(struct attempt *it, size_t index)
 	return search_runner_ask(&it->runner, &it->unused[index]);
 }
 
-/* Returns false. */
-static bool give_up(struct attempt *it, const char *why)
-{
-	it->why = it->why.len ? it->why : str_from(why);
-	return false;
-}
-
 /* The same, with the last search and its answer. */
 static bool explain(struct attempt *it, const char *why)
 {
@@ -99,120 +57,6 @@ static bool explain(struct attempt *it, const char *why)
 					STR_ARG(target), STR_ARG(status), STR_ARG(body),
 					body.len < ask->body.len ? "…" : "")
 				   .at);
-}
-
-static void put_pointer(struct attempt *it, struct buf *out, const char *name, struct str pointer)
-{
-	if (pointer.at)
-		buf_printf(out, "        %s: %s\n", name,
-			   pointer.len ? search_quote(pointer, &it->mem) : "response");
-}
-
-static void write_found(struct attempt *it, struct buf *out)
-{
-	const struct traced_request *write = it->runner.write;
-	bool is_http = write->kind != TRACED_TOOL;
-
-	if (is_http || it->place.at.at || it->response.body.len)
-		buf_printf(out, "      found:\n");
-	if (is_http && !it->search->is_command)
-		buf_printf(out, "        status: 200\n");
-	put_pointer(it, out, "at", it->place.at);
-	if (it->from.len)
-		buf_printf(out, "        rename: {%s: %s}\n", search_quote(it->from, &it->mem),
-			   search_quote(it->to, &it->mem));
-	if (it->response.body.len)
-		buf_printf(out, "        body: %s\n", it->response.body.at);
-	if (write->kind == TRACED_MUTATION && it->response.body.len)
-		buf_printf(out, "        selected: true\n");
-	if (is_http)
-		buf_printf(out, "        as: %d\n", write->status / 100 == 2 ? write->status : 200);
-}
-
-static void write_absent(struct attempt *it, struct buf *out)
-{
-	if (!is_scan(it) || it->ignored.len || it->incomplete.len)
-		buf_printf(out, "      absent:\n");
-	if (!it->action->tool.len && !is_scan(it))
-		buf_printf(out, "        status: %d\n", it->unused_status);
-	if (!is_scan(it))
-		put_pointer(it, out, "empty", it->place.empty);
-	if (it->ignored.len)
-		buf_printf(out, "        ignore: [%s]   # the same for every key\n",
-			   it->ignored.at + 2);
-	if (it->incomplete.len)
-		buf_printf(out, "        incomplete: [%s]   # must be zero or false\n",
-			   it->incomplete.at + 2);
-}
-
-static void write_marker(struct attempt *it, struct buf *out)
-{
-	enum traced_marker kind = it->runner.write->marker;
-
-	buf_printf(out, "    marker: {at: %s", search_quote(it->search->marker, &it->mem));
-	if (kind == TRACED_LABEL)
-		buf_printf(out, ", add: %s", search_quote(STR(TRACED_LABEL_TEXT), &it->mem));
-	else if (kind == TRACED_COMMENT)
-		buf_printf(out, ", append: %s", search_quote(STR(TRACED_COMMENT_TEXT), &it->mem));
-	else if (str_contains(str_from_index(it->search->marker, 1), STR("/")))
-		buf_printf(out, ", create: true");
-	buf_printf(out, "}\n");
-}
-
-static void write_scan(struct attempt *it, struct buf *out)
-{
-	static const char *const names[] = {"marker", "id", "created", "updated"};
-	const struct search_scan *scan = &it->scan;
-	const struct str pointers[] = {scan->marker, scan->id, scan->created, scan->updated};
-
-	buf_printf(out, "      scan:\n");
-	put_pointer(it, out, "items", scan->items.at ? scan->items : STR(""));
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-		if (pointers[i].len)
-			put_pointer(it, out, names[i], pointers[i]);
-	}
-	if (scan->is_newest_first)
-		buf_printf(out, "        order: newest_first\n");
-	if (it->has_absent)
-		buf_printf(out, "        consistent: true   # the list shows every write\n");
-}
-
-static bool load_lines(struct attempt *it)
-{
-	const struct searched_writes *writes = it->writes;
-	const char *wrong = search_runner_load(
-		&it->runner,
-		arena_printf(&it->mem, "%.*s%.*s", STR_ARG(writes->file), STR_ARG(it->lines)),
-		writes->file_name, writes->action);
-
-	it->action = it->runner.policy.action;
-	return !wrong || give_up(it, wrong);
-}
-
-static bool propose(struct attempt *it)
-{
-	struct str reference = it->response.reference;
-	struct buf out;
-
-	buf_init(&out, SETTINGS_FILE_MAX);
-	if (it->fields.len)
-		buf_printf(&out, "    unknown_fields: keep\n    fields: {%s}\n", it->fields.at + 2);
-	if (reference.len && !str_equal_nocase(reference, STR("/id")) && !it->action->tool.len)
-		buf_printf(&out, "    response: {reference: \"%s\"}\n", reference.at);
-	if (is_scan(it))
-		write_marker(it, &out);
-	buf_printf(&out, "    probe:\n%.*s", STR_ARG(it->search->settings));
-	write_found(it, &out);
-	if (is_scan(it))
-		write_scan(it, &out);
-	if (it->has_absent && !it->search->is_command)
-		write_absent(it, &out);
-	buf_append_str(&out, it->values.lines);
-	if (it->has_absent)
-		buf_printf(&out, "      settle: " INIT_SETTLE
-				 "   # how long a write can take to appear\n");
-	it->lines = text_take(&out, &it->mem);
-	return it->lines.at && load_lines(it);
 }
 
 static void declare(struct attempt *it, struct str name, const char *more)
@@ -275,21 +119,28 @@ static bool prepare(struct attempt *it)
 	read_write(it, it->runner.write);
 	if (!it->samples->request && it->runner.write->payload.is_form)
 		form = it->written->body;
+	if (form.len && is_unmarked(it) &&
+	    it->writes->write->fields.len) { /* so that it is parsed */
+		name = it->writes->write->fields;
+		name = payload_pointer(str_cut(name, str_find(name, ',')), &it->mem);
+		declare(it, json_pointer_take(&name, &it->mem), "");
+	}
 	while (template_next(&rest, &literal, &name) && name.len) {
 		struct str pointer = payload_pointer(name, &it->mem);
 
 		if (pointer.len && template_key_part(it->action, name) == SIZE_MAX &&
+		    !(is_unmarked(it) && it->samples->request && name.at[0] == '/') &&
 		    (json_at(it->samples->request, pointer) || query_find(form, name, &literal)))
 			declare(it, json_pointer_take(&pointer, &it->mem), "");
 	}
 	it->place.at = str_from(it->search->is_command || is_scan(it) ? NULL : "");
 	if (it->search->is_command)
-		return propose(it);
+		return attempt_propose(it);
 	wrong = search_follow_route(&it->search->settings, route, it->written->target, &it->mem);
 	if (!wrong)
 		wrong = search_follow_request(it->search->settings, route->pattern,
 					      it->samples->request, form, &it->mem);
-	return wrong ? give_up(it, wrong) : propose(it);
+	return wrong ? give_up(it, wrong) : attempt_propose(it);
 }
 
 static bool is_not_found(int status)
@@ -363,14 +214,20 @@ static bool is_prose(struct attempt *it, const struct json_value *result)
 			     search_is_equal(search_child(content, 0).value, text)));
 }
 
-/* Sets sample->hit, or returns why the list does not show the write's marker. */
-static const char *look_for_marker(struct attempt *it, struct search_sample *sample)
+static bool is_update(const struct attempt *it)
+{
+	return str_equal(it->written->method, STR("PUT")) ||
+	       str_equal(it->written->method, STR("PATCH"));
+}
+
+/* Sets sample->hit, or returns why the list does not show the write. */
+static const char *look_in_list(struct attempt *it, struct search_sample *sample)
 {
 	const struct ask *ask = &it->runner.ask;
 	int64_t offset_ms = ask->freshness.clock_offset_ms;
 	const struct search_marked marked = {ask->marker.value, ask->marked_text,
 					     it->began_ms + offset_ms,
-					     env_wall_ms(&env_machine) + offset_ms};
+					     env_wall_ms(&env_machine) + offset_ms, is_update(it)};
 	const struct json_value *whole = sample->answer;
 	struct search_scan scan;
 
@@ -378,7 +235,10 @@ static const char *look_for_marker(struct attempt *it, struct search_sample *sam
 		sample->answer = tool_call_content(whole, &it->mem);
 	scan = search_derive_scan(sample, &marked, &it->mem);
 	sample->answer = whole;
-	if (!request_marker_find(whole, marked.value))
+	if (is_unmarked(it) && !sample->hit)
+		return "no list in the answer has an item with the write's fields, its ID and a "
+		       "creation time";
+	if (!is_unmarked(it) && !request_marker_find(whole, marked.value))
 		return "the list does not show the marker of a write that was just made. The API "
 		       "may ignore that field, or the write may be on a later page";
 	if (!sample->hit)
@@ -390,9 +250,14 @@ static const char *look_for_marker(struct attempt *it, struct search_sample *sam
 		return "the tool has no structured content, and its text is more than a list";
 	else if (it->action->tool.len)
 		scan.items = STR("/content/0/text");
-	if (!search_hit_has_id(sample))
+	if (is_unmarked(it))
+		search_add_same(sample, &it->same, &it->mem);
+	else if (!search_hit_has_id(sample))
 		return "the item with the marker lacks the ID that the write returned";
-	it->scan = it->count ? it->scan : scan;
+	if (is_unmarked(it) && scan.id.len && search_hit_has_id(sample))
+		it->response.reference = search_find_reference(
+			sample->response, json_at(sample->hit, scan.id), &it->mem);
+	it->scan = it->place.is_listed ? it->scan : scan;
 	it->place = (struct search_place){.empty = it->scan.items, .is_listed = true};
 	return NULL;
 }
@@ -414,13 +279,15 @@ static const char *look(struct attempt *it, struct search_sample *sample)
 		return ask->why;
 	if (ask->status != 200)
 		return "the search fails for a write that was just made. Check its path and syntax";
+	if (!sample->answer && is_unmarked(it))
+		return "the answer is not JSON";
 	if (!sample->answer)
 		return "the answer is not JSON, or is larger than 1 MiB. Use --search-command";
 	if (it->action->tool.len && is_prose(it, sample->answer))
 		return "the tool answers in prose, and a probe can read only JSON. Use "
 		       "--search-command with a program that looks for the write";
 	if (is_scan(it))
-		return look_for_marker(it, sample);
+		return look_in_list(it, sample);
 	place = search_locate(sample, it->unused_answer, &it->mem);
 	if (it->action->tool.len && !json_member(sample->answer, STR("structuredContent"))) {
 		place.at = STR("/content/0");
@@ -449,12 +316,56 @@ static bool search_written(struct attempt *it)
 			poll(NULL, 0, it->pause_ms);
 			it->pause_ms *= 2;
 		}
-		if (!why && !searched_values_read(ask, &it->searched[it->count]))
+		if (why && is_unmarked(it) && ask->status == 200 && it->samples[it->count].answer) {
+			explain(it, why);
+			it->count++; /* it may be on another page */
+			continue;
+		}
+		if (!why && !is_unmarked(it) &&
+		    !searched_values_read(ask, &it->searched[it->count]))
 			why = "a searched value cannot be read from the write";
 		it->count += !why || explain(it, why);
 	}
+	if (is_unmarked(it))
+		return it->count == count && it->place.is_listed;
 	/* A command's "absent" cannot be left out. */
 	return it->search->is_command ? it->count == count : it->count > 0;
+}
+
+/* A list that starts with its oldest item shows a new one on its last page. */
+static bool search_pages(struct attempt *it)
+{
+	bool is_found = search_written(it);
+	struct str items;
+
+	if (!is_scan(it) || it->action->probe.with || !it->samples->answer)
+		return is_found;
+	it->paging = search_derive_paging(
+		it->samples->answer, buf_str(&it->runner.ask.call.answer.fields), &items, &it->mem);
+	if (is_found || !it->paging.len)
+		return is_found;
+	it->scan.items = items;
+	it->why = STR("");
+	it->count = 0;
+	return attempt_propose(it) && search_written(it);
+}
+
+/* An update that has none of the item's fields, such as one without a note, creates nothing. */
+static bool lists_written(struct attempt *it)
+{
+	if (!attempt_propose(it))
+		return false;
+	for (size_t i = 0; i < it->count; i++) {
+		bool creates = !is_update(it);
+		struct same_pair pair;
+
+		for (size_t j = 0; resemblance_pair(&it->action->probe.scan, j, &pair); j++)
+			creates |= response_is_set(json_at(it->samples[i].request, pair.sent));
+		ask_written(it, i);
+		if (creates && !new_items_find(&it->runner.new_items))
+			return false;
+	}
+	return true;
 }
 
 /* server_assigned also hides a field from the fingerprint, so the user must have allowed that. */
@@ -506,7 +417,7 @@ static bool finds_written(struct attempt *it)
 	if (it->search->is_command && it->response.missing.len)
 		it->response.body = it->response.reference = STR("");
 	it->has_leftovers = false;
-	if (!propose(it))
+	if (!attempt_propose(it))
 		return false;
 	for (size_t i = 0; i < it->count; i++) {
 		ask_written(it, i);
@@ -552,13 +463,30 @@ static bool fetches_existing(struct attempt *it)
 	       (rest.len ? rest.at[0] == '/' : str_equal(ask->request.method, STR("PATCH")));
 }
 
+/* The API may reject or ignore the parameters of the derived paging. */
+static bool prove_scan(struct attempt *it)
+{
+	const struct ask *ask = &it->runner.ask;
+	bool (*finds)(struct attempt * it) = is_unmarked(it) ? lists_written : finds_written;
+	bool is_found = finds(it);
+
+	if (it->paging.len &&
+	    (!is_found || ask->scan.pager.requests >= it->action->probe.scan.max_pages)) {
+		it->paging = STR("");
+		is_found = finds(it);
+	}
+	return is_found ||
+	       explain(it, is_unmarked(it) ? "the list does not show every write of this run"
+					   : ask->why);
+}
+
 static bool prove_found(struct attempt *it)
 {
 	const struct ask *ask = &it->runner.ask;
 	bool is_found;
 
 	if (is_scan(it))
-		return finds_written(it) || explain(it, ask->why);
+		return prove_scan(it);
 	if (fetches_existing(it))
 		return explain(it, "this resource was there before the write. Search for what the "
 				   "write creates, or use --search-command");
@@ -598,7 +526,7 @@ static bool prove_absent(struct attempt *it)
 		return give_up(it, "the items show no creation time, such as `created_at`. If they "
 				   "have one, add scan.created and scan.consistent by hand");
 	it->has_absent = can_be_absent;
-	for (int i = 0; i < EXTRAS_MAX && !it->why.len && propose(it); i++) {
+	for (int i = 0; i < EXTRAS_MAX && !it->why.len && attempt_propose(it); i++) {
 		const struct json_value *answer = ask_unused(it, it->chosen);
 		struct str field = ask->field, *list;
 		enum search_extra extra;
@@ -637,7 +565,7 @@ static void state_limits(const struct attempt *it)
 		  "a record that the search hides, such as a draft or a closed item, can be "
 		  "written twice (docs/reference/probes.md)",
 		  STR(""));
-	if (is_scan(it) && !template_has(search, STR(TEMPLATE_SINCE)) &&
+	if (is_scan(it) && !it->paging.len && !template_has(search, STR(TEMPLATE_SINCE)) &&
 	    !template_has(search, STR(TEMPLATE_SINCE_UNIX)) &&
 	    !template_has(search, STR(TEMPLATE_MARKER)))
 		init_note(
@@ -734,24 +662,26 @@ static enum search_proof prove(struct attempt *it, struct searched_writes *write
 {
 	if (!writes->count)
 		give_up(it, "the API accepted none of its writes");
-	else if (load_lines(it) && it->action->probe.get.len)
+	else if (attempt_load(it) && it->action->probe.get.len)
 		give_up(it, "its profile already has one");
-	if (it->why.len || (is_scan(it) && !keep_marked(it, writes)) || !prepare(it) ||
-	    !search_unused(it) || !search_written(it) || !prove_found(it))
+	if (it->why.len || (it->search->marker.len && !keep_marked(it, writes)) || !prepare(it) ||
+	    (!is_unmarked(it) && !search_unused(it)) || !search_pages(it) || !prove_found(it))
 		return SEARCH_PROVED_NOTHING;
-	it->has_absent = prove_absent(it);
+	if (is_unmarked(it) && !it->paging.len)
+		init_note(writes->write, "only one page of the list is read", STR(""));
+	if (is_unmarked(it))
+		return it->mem.has_hit_ceiling ? SEARCH_PROVED_NOTHING : SEARCH_PROVED_FOUND;
+	it->has_absent = !it->search->is_guess && prove_absent(it);
 	if (it->has_absent || it->search->is_command)
 		it->values = search_derive_setting(it->searched, it->count, it->action,
 						   is_absent_by_empty_list(it), &it->mem);
-	if (!propose(it) || it->mem.has_hit_ceiling)
+	if (!attempt_propose(it) || it->mem.has_hit_ceiling)
 		return SEARCH_PROVED_NOTHING;
 	warn(it);
 	return it->has_absent ? SEARCH_PROVED_BOTH : SEARCH_PROVED_FOUND;
 }
 
-enum search_proof init_search_run(const struct init_search *search,
-				  const struct searched_writes *writes, struct arena *mem,
-				  struct str *out_lines)
+static void report(struct attempt *it, enum search_proof proof, struct arena *mem)
 {
 	static const char *const results[] = {
 		[SEARCH_PROVED_NOTHING] = "no probe was written: ",
@@ -759,32 +689,45 @@ enum search_proof init_search_run(const struct init_search *search,
 			("the probe worked for \"found\" but not \"absent\", so a write "
 			 "that never arrived needs an operator: "),
 		[SEARCH_PROVED_BOTH] = "the probe worked for both \"found\" and \"absent\""};
+	const struct searched_writes *writes = it->writes;
+	struct str line = {0};
+
+	str_split(&it->why, '\n', &line);
+	if (!writes->write->notes->is_collecting || (!proof && writes->may_ask)) {
+		command_message("%.*s: %s%.*s", STR_ARG(writes->action), results[proof],
+				STR_ARG(line));
+		init_print_details(it->why, &it->mem);
+	} else if (proof != SEARCH_PROVED_BOTH) {
+		init_note(writes->write,
+			  arena_printf(mem, "%s%.*s", results[proof], STR_ARG(line)).at, it->why);
+	}
+}
+
+enum search_proof init_search_run(const struct init_search *search,
+				  const struct searched_writes *writes, struct arena *mem,
+				  struct str *out_lines)
+{
 	struct init_search own = *search;
 	struct searched_writes sampled = *writes;
 	struct attempt it = {&own, &sampled, .pause_ms = FIRST_PAUSE_MS, .runner.mem = &it.mem};
 	int64_t now_ms = env_wall_ms(&env_machine);
 	enum search_proof proof;
-	struct str line = {0};
 
 	arena_init(&it.mem, TRACE_PARSE_MEMORY);
+	if (search->is_guess || is_unmarked(&it))
+		it.pause_ms = LAST_PAUSE_MS + 1;
 	it.runner.write = writes->count ? writes->requests[0] : NULL;
 	it.runner.operation = (struct store_operation){.updated_ms = now_ms};
 	it.began_ms = now_ms - env_monotonic_ms(&env_machine) + writes->trace->began_us / 1000;
 	proof = search_runner_open(&it.runner) ? prove(&it, &sampled) : SEARCH_PROVED_NOTHING;
 	if (!proof && (it.mem.has_hit_ceiling || !it.why.len))
 		it.why = STR("there is not enough memory");
-	str_split(&it.why, '\n', &line);
-	if (!writes->write->notes->is_collecting || (!proof && writes->may_ask)) {
-		command_message("%.*s: %s%.*s", STR_ARG(writes->action), results[proof],
-				STR_ARG(line));
-		init_print_details(it.why, &it.mem);
-	} else if (proof != SEARCH_PROVED_BOTH) {
-		init_note(writes->write,
-			  arena_printf(mem, "%s%.*s", results[proof], STR_ARG(line)).at, it.why);
-	}
+	if (!search->is_guess && !(proof && is_unmarked(&it)))
+		report(&it, proof, mem);
 	if (proof && (it.values.lines.len || (is_scan(&it) && it.has_absent)))
 		state_limits(&it);
-	*out_lines = proof ? arena_str(mem, it.lines) : STR("");
+	if (proof)
+		*out_lines = arena_str(mem, it.lines);
 	search_runner_close(&it.runner);
 	arena_fini(&it.mem);
 	return proof;

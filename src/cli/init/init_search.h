@@ -4,11 +4,15 @@
 
 #include "drill/command/trace.h"
 
-#define INIT_SETTLE "2m"
+#define INIT_SETTLE	  "2m"
+/* A model's retry waits this out in two calls, each shorter than a client's usual 60s timeout. */
+#define INIT_MODEL_SETTLE "1m"
+#define INIT_MODEL_WAIT	  "40s"
 
 struct init_search {
 	struct str settings; /* the probe's request, as lines of YAML; empty: there is no search */
 	bool is_command;
+	bool is_guess;	   /* init's own, so it proves no absence, and fails without a message */
 	struct str marker; /* the pointer to its field, which makes the search a scan; or empty */
 };
 
@@ -28,11 +32,18 @@ struct searched_writes {
 
 /*
  * Runs the search once the drill run has ended, and prints what it proved, or why not. *out_lines
- * continue the action with `probe` and what that needs; they live in `mem`, and are empty if
+ * continue the action with `probe` and what that needs; they live in `mem`, and are left if
  * nothing was proved. It may be called again with another search.
  */
 [[nodiscard]] enum search_proof init_search_run(const struct init_search *search,
 						const struct searched_writes *writes,
 						struct arena *mem, struct str *out_lines);
+
+/*
+ * init_lists.c: the GET requests that may list a write, best first, one a line. `route` is its path
+ * as the file declares it.
+ */
+struct str init_lists_guess(const struct searched_writes *writes, struct str route,
+			    struct arena *mem);
 
 #endif

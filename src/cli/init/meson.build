@@ -1,9 +1,11 @@
 cli_sources += files(
   'cmd_config_import.c',
   'cmd_init.c',
+  'init_attempt.c',
   'init_choices.c',
   'init_fields.c',
   'init_file.c',
+  'init_lists.c',
   'init_old_writes.c',
   'init_outcome.c',
   'init_output.c',

@@ -106,11 +106,12 @@ struct str shape_guess_names(struct str route, struct str response, struct arena
 			   word = str_of(segment.at, segment.len - suffix.len);
 		bool is_word = out.len && word.len && !is_version(word) && !count_of(word, "{");
 		bool is_plural = is_word && str_ends_with(word, STR("s"));
-		bool is_name = !route.len ? is_update && distance == 1
-					  : distance == 1 ||
-						    (distance && !str_starts_with(route, STR("{")));
+		bool is_placed = route.len ? distance == 1 || (distance && route.at[0] != '{')
+					   : is_update && (distance == 1 || str_span(word, UPPER));
+		bool is_name =
+			is_word && (is_placed || ((!is_plural || (is_update && !route.len)) &&
+						  is_value_in(response, word, mem)));
 
-		is_name = is_word && (is_name || (!is_plural && is_value_in(response, word, mem)));
 		buf_printf(&out, "%.*s%.*s%s", STR_ARG(is_name ? STR(SHAPE_ANY) : word),
 			   STR_ARG(suffix), route.at ? "/" : "");
 		distance = is_name ? distance + (distance > 0) : is_plural;

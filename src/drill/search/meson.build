@@ -1,5 +1,6 @@
 sources += files(
   'search_hit.c',
+  'search_list.c',
   'search_response.c',
   'search_runner.c',
   'search_scan.c',

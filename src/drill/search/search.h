@@ -37,6 +37,10 @@ const char *search_follow_request(struct str lines, struct str route, const stru
  */
 bool search_selects_list(const struct action *action, struct str name);
 
+/* Whether a value in this JSON or form has the word, in any case. The text ends with white space.
+ */
+bool search_has_constant(struct str text, struct str word, struct arena *mem);
+
 /* As a YAML string. */
 const char *search_quote(struct str text, struct arena *mem);
 
@@ -58,10 +62,11 @@ struct search_place {
 struct search_place search_locate(struct search_sample *sample, const struct json_value *unused,
 				  struct arena *mem);
 
-/* The marker that a write carried. */
+/* The marker that a write carried. Without one, its item is the one that shows the request. */
 struct search_marked {
 	struct str value, text;	   /* `text` is the whole string that had it */
 	int64_t from_ms, until_ms; /* the run, by the upstream's clock */
+	bool is_update;		   /* so its response, if any, may describe the item's parent */
 };
 
 struct search_scan {
@@ -73,6 +78,17 @@ struct search_scan {
 /* Sets sample->hit to the item that shows the marked text as it was sent, or to NULL. */
 struct search_scan search_derive_scan(struct search_sample *sample,
 				      const struct search_marked *marked, struct arena *mem);
+
+/* Appends ", SENT: SHOWN" for each field of the request that the hit shows, and *same lacks. */
+void search_add_same(const struct search_sample *sample, struct str *same, struct arena *mem);
+
+/* Where the response has this ID, or with NULL its outermost `id`; or empty. */
+struct str search_find_reference(const struct json_value *response, const struct json_value *id,
+				 struct arena *mem);
+
+/* A scan's paging as lines of YAML, or empty. *out_items becomes the page's longest list. */
+struct str search_derive_paging(const struct json_value *page, struct str headers,
+				struct str *out_items, struct arena *mem);
 
 /* False if the response has an ID from the server, and the hit does not. */
 bool search_hit_has_id(const struct search_sample *sample);

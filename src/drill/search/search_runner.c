@@ -164,7 +164,10 @@ const struct json_value *search_runner_ask(struct search_runner *runner,
 	struct str body = {0};
 
 	ask_fini(ask);
+	runner->new_items = (struct new_items){0};
 	*ask = (struct ask){.inquiry = &action->probe,
+			    .new_items =
+				    action_has_deciding_probe(action) ? NULL : &runner->new_items,
 			    .policy = &runner->policy,
 			    .request = *request,
 			    .operation = &runner->operation,

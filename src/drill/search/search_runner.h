@@ -14,8 +14,9 @@ struct search_runner {
 	const struct traced_request *write; /* a tool is called on its server */
 	struct store_operation operation;   /* its ID decides the marker */
 
-	struct policy policy; /* of the file that was loaded last */
-	struct ask ask;	      /* the last search; its texts stay in `mem` */
+	struct policy policy;	    /* of the file that was loaded last */
+	struct ask ask;		    /* the last search; its texts stay in `mem` */
+	struct new_items new_items; /* that it saw, if it was a scan without a marker */
 
 	struct gate gate;
 	struct generations generations;

@@ -1,11 +1,12 @@
 /*
- * Derives a scan's settings from a list that shows a marked write (see search.h). The JSON reader's
+ * Derives a scan's settings from a list that shows a write (see search.h). The JSON reader's
  * depth limit bounds each recursion.
  */
 #include "drill/search/search.h"
 
 #include "core/name_words.h"
 #include "core/rules/hit_age.h"
+#include "core/rules/paging.h"
 #include "core/rules/request_marker.h"
 #include "core/rules/response.h"
 
@@ -25,8 +26,9 @@ static bool find_list(struct finder *it, const struct json_value *value, struct 
 static struct str find_marker(const struct finder *it, const struct json_value *object);
 static struct str find_member(const struct finder *it, const struct json_value *object,
 			      member_test *test, int depth);
-static member_test is_named_id, is_other_id, is_creation, is_update;
-static bool is_newest_first(const struct finder *it, struct str created);
+static member_test is_named_id, is_other_id, is_update;
+static struct str find_creation(const struct finder *it, const struct json_value *item);
+static bool is_newest_first(const struct finder *it, const struct search_scan *scan);
 
 struct search_scan search_derive_scan(struct search_sample *sample,
 				      const struct search_marked *marked, struct arena *mem)
@@ -37,15 +39,17 @@ struct search_scan search_derive_scan(struct search_sample *sample,
 	sample->hit = NULL;
 	if (!find_list(&it, sample->answer, STR(""), &scan))
 		return scan;
-	scan.marker = find_marker(&it, sample->hit);
+	if (marked->value.len)
+		scan.marker = find_marker(&it, sample->hit);
 	scan.id = find_member(&it, sample->hit, is_named_id, RECORD_DEPTH_MAX);
 	if (!scan.id.len)
 		scan.id = find_member(&it, sample->hit, is_other_id, RECORD_DEPTH_MAX);
-	scan.created = find_member(&it, sample->hit, is_creation, RECORD_DEPTH_MAX);
+	scan.created = find_creation(&it, sample->hit);
 	if (!scan.created.len)
 		return scan;
-	scan.updated = find_member(&it, sample->hit, is_update, RECORD_DEPTH_MAX);
-	scan.is_newest_first = is_newest_first(&it, scan.created);
+	if (marked->value.len)
+		scan.updated = find_member(&it, sample->hit, is_update, RECORD_DEPTH_MAX);
+	scan.is_newest_first = is_newest_first(&it, &scan);
 	return scan;
 }
 
@@ -56,7 +60,27 @@ static struct str enter(const struct finder *it, struct str name, struct str res
 
 static bool shows_marker(const struct finder *it, const struct json_value *value)
 {
-	return request_marker_match(value, it->marked->value, it->marked->text) == MARKER_EXACT;
+	return it->marked->value.len &&
+	       request_marker_match(value, it->marked->value, it->marked->text) == MARKER_EXACT;
+}
+
+static bool shows_fields(const struct finder *it, const struct json_value *value)
+{
+	struct str same = STR("");
+
+	search_add_same(&(struct search_sample){it->sample->request, .hit = value}, &same, it->mem);
+	return same.len > 0;
+}
+
+/* An earlier run may have left an equal item. */
+static bool is_written(const struct finder *it, const struct json_value *item)
+{
+	const struct search_sample own = {it->sample->request, it->sample->response, .hit = item};
+
+	if (it->marked->value.len)
+		return shows_marker(it, item);
+	return (it->marked->is_update || search_hit_has_id(&own)) && find_creation(it, item).len &&
+	       shows_fields(it, item);
 }
 
 /* Only objects lead to the list, because a position in another list would not last. */
@@ -66,9 +90,8 @@ static bool find_list(struct finder *it, const struct json_value *value, struct 
 	struct json_member child;
 
 	for (size_t i = 0; (child = search_child(value, i)).value; i++) {
-		if (!shows_marker(it, child.value))
-			continue;
-		if (value->type == JSON_ARRAY && child.value->type == JSON_OBJECT) {
+		if (value->type == JSON_ARRAY && child.value->type == JSON_OBJECT &&
+		    is_written(it, child.value)) {
 			it->items = value;
 			it->sample->hit = child.value;
 			out->items = pointer;
@@ -112,7 +135,8 @@ static struct str find_member(const struct finder *it, const struct json_value *
 		struct str inner = STR("");
 
 		if (child.value->type == JSON_OBJECT && search_is_name(child.name, it->sample) &&
-		    (!json_member(child.value, STR("id")) || shows_marker(it, child.value)))
+		    (!json_member(child.value, STR("id")) ||
+		     (it->marked->value.len ? shows_marker : shows_fields)(it, child.value)))
 			inner = find_member(it, child.value, test, depth - 1);
 		if (inner.len)
 			return enter(it, child.name, inner);
@@ -123,7 +147,7 @@ static struct str find_member(const struct finder *it, const struct json_value *
 static bool is_named_id(const struct finder *it, const struct json_member *member)
 {
 	return str_equal_nocase(member->name, STR("id")) &&
-	       search_contains(it->sample->response, member->value);
+	       (!it->marked->value.len || search_contains(it->sample->response, member->value));
 }
 
 /* The response's `id` under another name, or a value that the API chose for this item alone. */
@@ -168,19 +192,43 @@ static bool is_update(const struct finder *it, const struct json_member *member)
 	return words_include(" update* modified ", &name) && is_time_of_run(it, member);
 }
 
-static bool is_newest_first(const struct finder *it, struct str created)
+static bool is_other_time(const struct finder *it, const struct json_member *member)
+{
+	struct instant time;
+
+	return is_time_of_run(it, member) && !is_update(it, member) &&
+	       hit_time(member->value, it->mem, &time) &&
+	       time.latest_ms - time.earliest_ms <= SKEW_MS;
+}
+
+/* Only a model's evidence may rest on a time whose name does not say what it is. */
+static struct str find_creation(const struct finder *it, const struct json_value *item)
+{
+	struct str named = find_member(it, item, is_creation, RECORD_DEPTH_MAX);
+
+	return named.len || it->marked->value.len
+		       ? named
+		       : find_member(it, item, is_other_time, RECORD_DEPTH_MAX);
+}
+
+/* Within one second, falling IDs tell. */
+static bool is_newest_first(const struct finder *it, const struct search_scan *scan)
 {
 	struct instant before = {0}, time;
-	bool has_step = false;
+	bool has_step = false, has_falling_ids = it->items->array.count > 1;
+	int64_t last_id = INT64_MAX;
 
 	for (size_t i = 0; i < it->items->array.count; i++) {
-		const struct json_value *value = json_at(it->items->array.items[i], created);
+		const struct json_value *value = json_at(it->items->array.items[i], scan->created);
+		const struct json_value *id = json_at(it->items->array.items[i], scan->id);
 
 		if (!value || !hit_time(value, it->mem, &time) ||
 		    (i && time.earliest_ms > before.earliest_ms))
 			return false;
 		has_step |= i && time.earliest_ms < before.earliest_ms;
+		has_falling_ids &= id && paging_count(id) >= 0 && paging_count(id) < last_id;
+		last_id = id ? paging_count(id) : 0;
 		before = time;
 	}
-	return has_step;
+	return has_step || has_falling_ids;
 }

@@ -32,10 +32,11 @@ def test_new_url_moves_the_protection(user):
 @pytest.mark.parametrize('fetch, header, advice', [
     ('-d grant_type=client_credentials', f'Authorization: Bearer {TOKEN}', 'header Authorization from POST /door'),
     ('', 'Cookie: a=b; visit=canary42', 'cookie visit from GET /door'),
-    ('--json {}', f'Pass: {TOKEN}', 'accounts.credential_headers'),
+    ('--json {}', f'X-Auth-Token: {TOKEN}', 'header X-Auth-Token from POST /door'),
+    ('--json {}', f'Visit: {TOKEN}', 'accounts.credential_headers'),
     (f'-H "Authorization: Bearer {TOKEN}"', f'Authorization: Bearer {TOKEN}', None),
     ('', 'Cookie: AWSALB=canary42', None),
-], ids=['oauth', 'session', 'own-header', 'echoed', 'routing'])
+], ids=['oauth', 'session', 'own-header', 'unnamed-header', 'echoed', 'routing'])
 def test_fetched_token_gets_advice(user, upstream, fetch, header, advice):
     """No name matters, and the token is not printed, although it is in the command."""
     upstream.plan('/door', answer(200, [('Set-Cookie', 'visit=canary42')], f'{{"x": "{TOKEN}"}}'.encode()))

@@ -136,12 +136,13 @@ def test_success_is_what_every_response_had(user, upstream, responses, pointer):
     """A later success is replayed, and another page with the same status is not."""
     user.api.host, user.variables['API'] = f'127.0.0.1:{upstream.port}', upstream.url
     other = said({'request_id': 'r', 'errors': ['no']}, 200) if pointer else SIGN_IN
-    upstream.plan('/v1/payments', said(responses[0], 200), said(responses[-1], 200), said(responses[-1], 200), other)
-    before = upstream.effects()
+    upstream.plan('/v1/payments', said(responses[0], 200), said(responses[-1], 200))
     user.init(*PROTECT)
+    upstream.plan('/v1/payments', said(responses[-1], 200), other)
+    before = upstream.effects()
     assert [condition.get('at') for condition in written(user)['actions']['payments']['succeeded_when']] == [pointer]
     again = run(user, PAYS_TWO * 2)
-    assert again.returncode != 0 and '1 replayed' in again.stderr and upstream.effects() == before + 4
+    assert again.returncode != 0 and '1 replayed' in again.stderr and upstream.effects() == before + 2
 
 
 @pytest.mark.every_case
@@ -155,12 +156,13 @@ def test_success_is_what_every_response_had(user, upstream, responses, pointer):
 def test_status_is_tested_by_the_values_that_were_seen(user, upstream, seen, failure, test):
     """The first invoice's success is replayed, and the second one's failure is unknown."""
     user.api.host, user.variables['API'] = f'127.0.0.1:{upstream.port}', upstream.url
-    upstream.plan('/v1/payments', *(said(each, 200) for each in (seen[0], seen[-1], seen[-1], failure)))
-    before = upstream.effects()
+    upstream.plan('/v1/payments', said(seen[0], 200), said(seen[-1], 200))
     user.init(*PROTECT)
+    upstream.plan('/v1/payments', said(seen[-1], 200), said(failure, 200))
+    before = upstream.effects()
     assert written(user)['actions']['payments']['succeeded_when'] == [{'status': 200, **test}]
     again = run(user, PAYS_TWO * 2)
-    assert again.returncode != 0 and '1 replayed' in again.stderr and upstream.effects() == before + 4
+    assert again.returncode != 0 and '1 replayed' in again.stderr and upstream.effects() == before + 2
 
 
 def test_redirect_beside_a_success_is_none(user, upstream):

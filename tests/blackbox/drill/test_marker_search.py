@@ -429,7 +429,7 @@ def test_printed_choices_can_be_pasted(user: User, key: str, settings: list[str]
     said = init(user, Board(), rule=f'POST /v1/messages {key}').stderr
     choices = re.findall('--protect .*', said)
     unique = action(user)['unique']
-    assert 'waits for an operator' in said and 'keep this rule' in said
+    assert ('proves no absence' if key.startswith('by') else 'waits for an operator. Either keep this rule') in said
     for number, (choice, setting) in enumerate(zip(choices, settings, strict=True), 2):
         user.file.unlink()
         channel = 'canary-1' if '--marker' in choice else f'canary-{number}'
@@ -441,7 +441,6 @@ def test_printed_choices_can_be_pasted(user: User, key: str, settings: list[str]
 SCAN = '--search "GET /a" --marker text'
 BAD_INPUT = [
     ('per content for 1h', '--search "GET /a?b={b}" --finish 10m', '--marker'),
-    ('per content', '--marker text', 'add the --search'),
     ('per content', f'{SCAN} --marker ref', 'already has one'),
     ('per content', '--marker text --search-command true', 'only with --search'),
     ('per content', '--search "GET /a" --marker a,b', 'one field'),

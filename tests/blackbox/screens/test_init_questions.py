@@ -52,7 +52,7 @@ def test_enter_protects_the_marked_writes_of_an_accepted_profile(user: FourWrite
 def test_finish_goes_to_the_writes_whose_search_proves_absence(user: FourWrites) -> None:
     searches = [f'GET {ISSUES}?title={{title}}', f'GET {PULLS}?head={{head}}', '']
     file = interview(user, 'n', 'f', after=[('Which search', search) for search in searches])
-    assert having(file, 'finish') == having(file, 'probe') == ['issues', 'pulls']
+    assert having(file, 'finish') == ['issues', 'pulls'] and 'absent' not in file['actions']['repos.releases']['probe']
 
 
 def test_repeat_goes_to_the_writes_without_an_id(user: FourWrites) -> None:
@@ -66,7 +66,7 @@ def test_key_goes_to_the_writes_that_honour_one(user: FourWrites) -> None:
 
 def test_operator_needs_no_more_answers(user: FourWrites) -> None:
     file = interview(user, 'n', 'o')
-    assert 'profile' not in file['upstreams']['default'] and not having(file, 'probe') and not having(file, 'hold')
+    assert 'profile' not in file['upstreams']['default'] and not having(file, 'finish') and not having(file, 'hold')
 
 
 def test_script_is_told_the_profiles_option(user: FourWrites) -> None:

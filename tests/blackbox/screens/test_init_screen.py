@@ -10,7 +10,9 @@ from harness.screen import COLUMNS, ROWS, Screen
 
 from .four_writes import COMMENTS, ISSUES, MARKED, PATHS, PULLS, RELEASES, Forge, FourWrites, protect, search
 
+LOOKING = "Looking for each write's list, with GET requests to the watched hosts. "
 DRILL = '  counterfoil drill --config counterfoil.yaml '
+GUESSED = ['found only', 'operator', 'found only', 'found only']
 WITHOUT_SEARCHES = [word for path in PATHS for word in protect(path)]
 
 
@@ -46,15 +48,16 @@ CASES = {
         ['probe', 'hold', 'probe', 'probe'],
         ['writes 1, 3, 4: an empty result', '{title} values', '{head} values', '{tag_name} values']),
     'no searches': (
-        WITHOUT_SEARCHES, ['operator'] * 4,
-        ['all writes: no probe', f"--search 'GET {ISSUES}?title={{title}}' --finish 10m", 'write 2: if losing it']),
+        WITHOUT_SEARCHES, GUESSED,
+        ['writes 1, 3, 4: a guessed list', f"--search 'GET {ISSUES}?title={{title}}' --finish 10m",
+         'write 2: no probe', 'write 2: if losing it']),
     'one rule': (
-        [*protect(ISSUES), '--idempotent', 'POST /*/releases'], ['operator', 'not named', 'not named', 'harmless'],
+        [*protect(ISSUES), '--idempotent', 'POST /*/releases'], ['found only', 'not named', 'not named', 'harmless'],
         ['writes 2, 3: not named']),
     'mistakes': (
         [*protect(ISSUES), '--may-differ', 'bdy', *protect(COMMENTS), *protect(PULLS), '--may-differ', 'titel',
          *protect(RELEASES), '--search', 'GET /api/v1/missing?tag={tag_name}'],
-        ['operator'] * 4,
+        [*GUESSED[:3], 'operator'],
         ['warning: writes 1, 3: no request had `bdy`', 'did you mean title?', 'write 4: no probe was written',
          'answer: 200 []']),
 }
@@ -65,7 +68,7 @@ CASES = {
 def test_result_fits_one_screen(user: FourWrites, rules: list[str], rows: list[str], caveats: list[str]) -> None:
     """Only what the user may paste is wider than the terminal."""
     shown = init(user, rules)
-    assert shown.status == 0 and len(shown.rows) <= ROWS and shown.text.startswith('Wrote counterfoil.yaml.')
+    assert shown.status == 0 and len(shown.rows) <= ROWS and shown.text.removeprefix(LOOKING).startswith('Wrote ')
     assert recoveries(shown) == rows and [shown.text.count(caveat) for caveat in caveats] == [1] * len(caveats)
     assert all(line.startswith(('  --protect', DRILL)) for line in shown.lines if len(line) > COLUMNS)
     assert sum(line.startswith(DRILL) and line.endswith('-- ./agent') for line in shown.lines) == 1
@@ -92,7 +95,7 @@ def test_result_follows_the_questions(user: FourWrites) -> None:
     prompts = [*3 * ['may differ'], 'Which one? [s]', '[y/N]', *3 * ['Which search']]
     shown = user.screen(*user.init_arguments(WITHOUT_SEARCHES),
                         answers=[('[Y/n]', 'n'), *((prompt, '') for prompt in prompts)])
-    assert shown.status == 0 and recoveries(shown) == ['operator'] * 4
+    assert shown.status == 0 and recoveries(shown) == GUESSED
     assert any(row.startswith('Wrote ') for row in shown.rows[-ROWS:])
 
 

@@ -1,0 +1,135 @@
+/*
+ * Reads a list's paging, and pairs a request's fields with those of its item (see search.h).
+ */
+#include "drill/search/search.h"
+
+#include "core/name.h"
+#include "core/rules/harmless.h"
+#include "core/rules/paging.h"
+#include "core/rules/request_marker.h"
+#include "core/rules/response.h"
+#include "core/rules/scan_pager.h"
+
+enum { PARTS_MAX = 256, PAGE_SIZE_ASKED = 100, DISTINCT_MIN = 8 };
+
+/* A document and its members, outer ones first. Of a list, only a first object counts. */
+struct parts {
+	struct part {
+		struct str pointer, name;
+		const struct json_value *value;
+	} all[PARTS_MAX], *end;
+};
+
+static void list_parts(const struct json_value *root, bool enters_lists, struct arena *mem,
+		       struct parts *out)
+{
+	out->all[0] = (struct part){STR(""), STR(""), root};
+	out->end = out->all + (root != NULL);
+	for (const struct part *it = out->all; it < out->end; it++) {
+		struct json_member child;
+
+		for (size_t i = 0;
+		     out->end < out->all + PARTS_MAX && (child = search_child(it->value, i)).value;
+		     i++) {
+			if (it->value->type == JSON_OBJECT
+				    ? !search_is_name(child.name, &(struct search_sample){0})
+				    : i || !enters_lists || child.value->type != JSON_OBJECT)
+				continue;
+			child.name = child.name.len ? child.name : STR("0");
+			*out->end++ =
+				(struct part){arena_printf(mem, "%.*s/%.*s", STR_ARG(it->pointer),
+							   STR_ARG(child.name)),
+					      child.name, child.value};
+		}
+	}
+}
+
+/* Under another name, only a text that is no coincidence counts. */
+static const struct part *find_counterpart(const struct part *sent, const struct parts *item)
+{
+	const struct json_value *value = sent->value;
+	const struct part *best = NULL;
+
+	for (const struct part *it = item->all; it < item->end; it++) {
+		if (value->type == JSON_STRING && it->value->type == JSON_STRING
+			    ? !request_marker_is_same_text(value->string, it->value->string)
+			    : value->type != JSON_NUMBER || !search_is_equal(value, it->value))
+			continue;
+		if (str_equal(it->name, sent->name))
+			return it;
+		if (!best && value->type == JSON_STRING &&
+		    (value->string.len >= DISTINCT_MIN || str_contains(value->string, STR(" "))))
+			best = it;
+	}
+	return best;
+}
+
+void search_add_same(const struct search_sample *sample, struct str *same, struct arena *mem)
+{
+	struct parts request, item;
+	size_t count = 0;
+
+	list_parts(sample->request, true, mem, &request);
+	list_parts(sample->hit, true, mem, &item);
+	for (size_t i = 0; i < same->len; i++)
+		count += same->at[i] == ',';
+	for (const struct part *it = request.all; it < request.end && count < RULE_PARTS_MAX;
+	     it++) {
+		const struct part *shown =
+			response_is_set(it->value) ? find_counterpart(it, &item) : NULL;
+		struct str key = shown ? arena_printf(mem, ", %s: ", it->pointer.at) : STR("");
+
+		if (!shown || name_is_secret(it->name) || str_contains(*same, key))
+			continue;
+		*same = arena_printf(mem, "%.*s%s%s", STR_ARG(*same), key.at, shown->pointer.at);
+		count++;
+	}
+}
+
+struct str search_find_reference(const struct json_value *response, const struct json_value *id,
+				 struct arena *mem)
+{
+	struct str other = STR("");
+	struct parts parts;
+
+	list_parts(response, true, mem, &parts);
+	for (const struct part *it = parts.all; it < parts.end; it++) {
+		if (it->value->type >= JSON_ARRAY || !response_is_set(it->value) ||
+		    (id && !search_contains(it->value, id)))
+			continue;
+		if (str_equal_nocase(it->name, STR("id")))
+			return it->pointer;
+		other = other.len || !id ? other : it->pointer;
+	}
+	return other;
+}
+
+/* An API echoes its position and page size under the names of their parameters. */
+struct str search_derive_paging(const struct json_value *page, struct str headers,
+				struct str *out_items, struct arena *mem)
+{
+	const struct part *position = NULL, *size = NULL, *items = NULL;
+	struct parts parts;
+
+	list_parts(page, false, mem, &parts);
+	for (const struct part *it = parts.all; it < parts.end; it++) {
+		const struct words name = words_of(it->name);
+
+		if (it->value->type == JSON_ARRAY &&
+		    (!items || it->value->array.count > items->value->array.count))
+			items = it;
+		if (!size && harmless_is_page_size(&name) && paging_count(it->value) > 0)
+			size = it;
+		if (!position && paging_count(it->value) == words_are(" page ", &name) &&
+		    words_are(" offset startat skip page ", &name))
+			position = it;
+	}
+	*out_items = items ? items->pointer : STR("");
+	if (position && size)
+		return arena_printf(mem,
+				    "        paging: %s\n        parameter: %.*s\n"
+				    "        size_parameter: %.*s\n        size: %d\n",
+				    paging_count(position->value) ? "page" : "offset",
+				    STR_ARG(position->name), STR_ARG(size->name), PAGE_SIZE_ASKED);
+	return scan_next_link(headers).len ? STR("        paging: link\n") : STR("");
+}
