@@ -1,6 +1,7 @@
 """The README, the tutorial and the guide for agents, followed with only the program."""
 import contextlib
 import json
+import os
 import re
 import shlex
 import subprocess
@@ -9,6 +10,7 @@ import pytest
 
 from harness.gate import BINARY, ROOT, command
 from harness.ports import reserve
+from harness.screen import on_screen
 from harness.walk import blocks, section, shell, walk
 
 README = ROOT / 'README.md'
@@ -83,12 +85,17 @@ def first_commands(page, heading):
 
 
 def test_the_readme_protects_an_agent(sandbox, project):
-    # Shows that the README's file and first command pay an invoice once.
-    page = read(README, sandbox)
-    [(_, file)] = blocks(page, 'config')
-    (project / 'counterfoil.yaml').write_text(file)
-    steps = first_commands(page, 'Protect your agent')
-    assert (walk(steps, in_terminal, project), sandbox.kinds()['payments']) == (1, 1)
+    # Shows that after the README's two commands, a restarted task that rewords its ticket is shown the first one.
+    init, run = first_script(first_commands(README.read_text(), 'Protect your agent')).strip().splitlines()
+    (project / 'agent').write_text(f"""#!/bin/sh
+        curl -s {sandbox.url}/v1/tickets --json '{{"project": "apollo", "title": "Pump '$WORDING'"}}'""")
+    (project / 'agent').chmod(0o755)
+    shown = on_screen(['sh', '-c', init.replace('api.example.com', sandbox.url.removeprefix('http://'))], cwd=project,
+                      env={**os.environ, 'PATH': f'{project}:{os.environ["PATH"]}'},
+                      answers=[('(y/n)', 'y'), ('[p]', ''), ('[y/N]', ''), ('none)', '')])
+    assert shown.status == 0, str(shown)
+    shell(f'WORDING=leaks {run}', project)
+    assert 'Pump leaks' in shell(f'WORDING=drips {run}', project) and sandbox.kinds()['tickets'] == 2
 
 
 def test_the_readme_says_what_each_retry_gets(sandbox, project):
