@@ -112,6 +112,8 @@ static enum partial_kind check_field(struct walk *walk, struct str name,
 		return PARTIAL_AMBIGUOUS;
 	if (!is_enclosing) {
 		bool is_shard_count = words_are(" shards clusters ", &context.parent);
+		bool counts_more = words_include(" count ", &words) &&
+				   paging_count(value) > (int64_t)context.page.seen;
 
 		if (!is_shard_count && paging_field(&words, value, &context.page))
 			return PARTIAL_PAGING;
@@ -119,7 +121,8 @@ static enum partial_kind check_field(struct walk *walk, struct str name,
 		    harmless_field(name, value, &context) || is_tool_text(walk, value, context.mem))
 			return PARTIAL_NONE;
 		if (value->type != JSON_OBJECT && value->type != JSON_ARRAY)
-			return context.page.is_envelope ? PARTIAL_UNKNOWN : PARTIAL_NONE;
+			return context.page.is_envelope || counts_more ? PARTIAL_UNKNOWN
+								       : PARTIAL_NONE;
 		context.is_metadata &= value->type == JSON_OBJECT && harmless_container(&words);
 	}
 	context.parent = words;
@@ -141,8 +144,8 @@ static enum partial_kind check_contents(struct walk *walk, const struct json_val
 
 	if (value->type == JSON_ARRAY)
 		count = value->array.count;
-	if (walk->trusts_resource && encloses_result(walk) && json_member(value, STR("id")))
-		context.page.is_envelope = false;
+	if (walk->trusts_resource && encloses_result(walk))
+		context.page.is_envelope = !json_member(value, STR("id"));
 	context.object = is_object ? value : NULL;
 	context.page.says_last_page |= is_object && paging_says_last_page(value);
 	for (size_t i = 0; i < count; i++) {

@@ -1,5 +1,6 @@
 """Markers in the arguments of wrapped tools, and scans through a tool that lists."""
 import json
+import time
 
 import pytest
 
@@ -65,3 +66,14 @@ def test_a_scan_pages_through_the_arguments(host, mail, cursor, state):
     eventually(lambda: 'probe' in json.dumps(stored(host, first)['attempts']))
     assert stored(host, first)['state'] == state
     assert {look.get('after') for look in calls(host, 'look')} == {None, cursor}
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('note, sends', [('Hello', 1), ('', 2)])
+def test_a_scan_without_a_marker_decides_the_retry(host, mail, note, sends):
+    probe = listing({'id': 7, 'text': note, 'at': int(time.time()) + 30})
+    scan = {'items': SCAN['items'], 'created': '/at', 'same': {'/note': '/text'}}
+    client = mail(unique={'per': 'content', 'hold': '0s'}, probe={**probe, 'scan': scan})
+    *_, retry = (client.call(ref='a', note='Hello', reply=ERROR) for _ in range(2))
+    assert len(calls(host)) == sends and len(calls(host, 'look')) == 1
+    assert ('"Hello" (ID 7 in the list of look)' in text(retry)) == (sends == 1)

@@ -7,10 +7,8 @@
 #include "gate/flow/retry/scan.h"
 
 #include "core/rules/mask.h"
-#include "core/rules/recovery_record.h"
 #include "core/rules/template.h"
 #include "gate/background/late_probe.h"
-#include "gate/next/next_action.h"
 #include "gate/project.h"
 #include "gate/tap.h"
 #include "store/logic/ledger.h"

@@ -218,6 +218,8 @@ static void test_a_cut_list_shows_no_absence(void **state)
 		{"in a resource", INSIDE("\"id\":1,"), "absent", .items = "/issue/journals"},
 		{"that has more", INSIDE("\"id\":1,\"has_more\":true,"), "unclear",
 		 .items = "/issue/journals"},
+		{"that counts more", INSIDE("\"id\":1,\"journal_count\":2,"), "unclear",
+		 .items = "/issue/journals"},
 		{"in an envelope", INSIDE(""), "unclear", .items = "/issue/journals"},
 	};
 
