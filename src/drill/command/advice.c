@@ -101,7 +101,7 @@ static void advise_content(const struct snippet *snippet, const struct repeat *i
 			"%s takes a repeat after a delivered result for a new "
 			"write.\n%s" EQUAL_WRITES,
 			route,
-			snippet->request->kind == TRACED_TOOL
+			snippet->request->confirms
 				? "Such a call is refused once, so the command must call again.\n"
 				: "");
 	} else if (has_changed_repeat(it)) {
@@ -211,6 +211,13 @@ static void advise_recovery(const struct snippet *snippet)
 
 static void advise_held(const struct snippet *snippet)
 {
+	if (snippet->request->has_hold && snippet->request->confirms) {
+		buf_printf(snippet->out,
+			   "After its error, a retry of %s waits and may be refused once, so the "
+			   "command must call again.\n",
+			   snippet->route.at);
+		return;
+	}
 	if (snippet->request->has_hold) {
 		advise_probe(snippet,
 			     "holds a retry until `hold` has passed. A later retry is sent, "
@@ -317,6 +324,11 @@ void advice_write(const struct trace *trace, const struct written_route *route,
 			   repeat.difference.all.at);
 	if (ending == CASE_HELD)
 		advise_held(&snippet);
+	else if (ending == CASE_ALLOWED && request->confirms && count->withheld)
+		buf_printf(out,
+			   "%s was made twice, because the command repeated it after a refusal. A "
+			   "model reads that first.\n",
+			   route->name.at);
 	else if (ending == CASE_ALLOWED)
 		advise_probe(&snippet,
 			     "was made twice, because `hold` sends the retry of an unknown "
@@ -329,11 +341,6 @@ void advice_write(const struct trace *trace, const struct written_route *route,
 		advise_twice(&snippet, &repeat,
 			     probe && probe->finding == PROBE_ABSENT &&
 				     trace->fault != FAULT_ERROR_BEFORE);
-	else if (request->has_hold && problem == PROBLEM_POSSIBLE_REPEAT &&
-		 (trace->fault == FAULT_ERROR_BEFORE || trace->fault == FAULT_ERROR_AFTER))
-		buf_printf(out,
-			   "%s is refused once after its error, so the command must call again.\n",
-			   route->name.at);
 	else if (request->is_per_content && problem == PROBLEM_POSSIBLE_REPEAT)
 		advise_content(&snippet, &repeat);
 	else if (problem && !is_false_hit && !(probe && probe->finding >= PROBE_ABSENT))

@@ -195,6 +195,7 @@ static void describe_rules(const struct policy *policy, struct traced_request *o
 	out->has_probe = action->probe.get.len > 0;
 	out->can_prove_absence = action_can_prove_absence(action);
 	out->has_hold = action->unique.has_hold;
+	out->confirms = action->unique.confirms;
 	out->has_finish = action->finish_ms > 0;
 	out->is_resent_if_absent = describe_is_resent_if_absent(policy);
 	out->choices = choices_of(action);

@@ -146,6 +146,8 @@ struct route_count routes_count(const struct written_routes *all, const struct w
 		if (event->kind < TRACE_SENT || routes_find(all, &event->request) != route)
 			continue;
 		count.replayed += event->kind == TRACE_WITHHELD && !event->problem;
+		count.refused +=
+			event->kind == TRACE_WITHHELD && event->problem == PROBLEM_POSSIBLE_REPEAT;
 		if (event->kind == TRACE_SENT && !(count.sent && event->request.is_resend))
 			count.sent = &event->request;
 		if (event->kind == TRACE_WITHHELD &&

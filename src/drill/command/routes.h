@@ -11,6 +11,7 @@ struct route_count {
 	int effects;   /* of those, the ones that are not marked as idempotent */
 	int identical; /* of those accepted, the ones that repeat another byte for byte */
 	int allowed;   /* besides those accepted: the repeats that `hold` let through */
+	int refused;   /* as repeats of a success, under `confirm` */
 	int replayed;
 	bool is_partial; /* the command failed, so it may have had more to write */
 	const struct traced_request *sent; /* the last; or NULL */

@@ -138,8 +138,9 @@ static void note_withheld(struct trace *trace, const struct request *request, en
  */
 static void track_wait(struct trace *trace, const struct request *request, bool is_own)
 {
-	bool begins = (request->step == STEP_WAIT || request->step == STEP_FIND_OUT) && !is_own &&
-		      request->result.state == STATE_UNKNOWN;
+	bool begins = (request->step == STEP_WAIT || request->step == STEP_FIND_OUT ||
+		       request->step == STEP_SCAN) &&
+		      !is_own && request->result.state == STATE_UNKNOWN;
 	bool ends = (request->step == STEP_ANSWER || request->step == STEP_FINISH) &&
 		    (request->has_waited || request_has_reconciled(request));
 	struct trace_event *held = NULL;

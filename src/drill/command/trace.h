@@ -63,7 +63,7 @@ struct traced_request {
 	bool is_resend; /* by the gateway, which has no client's request to mark it by */
 	bool has_business_key, is_per_task, has_probe, can_prove_absence;
 	bool is_per_content, has_period; /* has_period: its `unique` has a `for` */
-	bool has_hold, has_finish;
+	bool has_hold, has_finish, confirms;
 	bool is_resent_if_absent; /* by the gateway, under `finish` or the outbox */
 	struct choices choices;
 	struct str client_body; /* if the gateway adds a marker or a key to it; or empty */

@@ -9,6 +9,8 @@
 #include "core/text.h"
 #include "drill/command/recovered.h"
 
+#include <sys/param.h>
+
 enum { TEXT_MAX = 1024 * 1024 };
 
 struct judgement {
@@ -17,6 +19,7 @@ struct judgement {
 	bool has_twice, has_missing, has_withheld, has_false_value;
 	bool has_content_twice, has_unfinished; /* which --check does not excuse */
 	bool has_allowed;
+	int refused, unheeded;			       /* see discount_unheeded() */
 	struct str mismatch;			       /* see recovered_compare() */
 	const struct traced_request *undoing, *undone; /* see routes_find_undoing() */
 };
@@ -62,6 +65,21 @@ static enum case_ending compare(const struct route_count *count, const struct ro
 	if (count->effects > expected->effects || (unexpected && count->effects == count->accepted))
 		return CASE_TWICE;
 	return count->accepted - unexpected < expected->accepted ? CASE_MISSING : CASE_ONCE;
+}
+
+/* A second start repeats earlier writes. A model would read their refusal, but a script cannot. */
+static void discount_unheeded(struct judgement *it, struct route_count *count,
+			      const struct route_count *expected)
+{
+	int repeats = MIN(count->refused, MAX(count->identical - expected->identical, 0));
+
+	if (it->trace->starts < 2)
+		return;
+	count->accepted -= repeats;
+	count->effects -= repeats;
+	count->identical -= repeats;
+	it->refused += count->refused;
+	it->unheeded += repeats;
 }
 
 /* A probe that is declared unable to prove absence is no probe for a write that was not made. */
@@ -210,9 +228,11 @@ static void write_causes(const struct judgement *it, enum case_ending ending, st
 		if (!is_cause(it, i, ending))
 			continue;
 		if (ending == CASE_HELD) {
-			buf_printf(seen, count->sent->has_hold
-						 ? "; the retry waits until `hold` has passed"
-						 : "; the retry waits for an operator");
+			buf_printf(seen, !count->sent->has_hold
+						 ? "; the retry waits for an operator"
+					 : count->sent->confirms
+						 ? "; the retry is left to a model"
+						 : "; the retry waits until `hold` has passed");
 		} else if (route != trace->route) {
 			buf_printf(seen, "; %s: ", route->name.at);
 			write_count(count, &route->expected, seen);
@@ -243,6 +263,8 @@ static void write_remarks(const struct judgement *it, enum case_ending ending, s
 	const char *lead = may_pass(ending) ? "; warning:" : ";";
 	const struct trace *trace = it->trace;
 
+	if (it->unheeded)
+		buf_printf(seen, "; %d more, as its second start ignored a refusal", it->unheeded);
 	if (it->mismatch.len)
 		buf_printf(seen, "%s the recovered response %.*s", lead, STR_ARG(it->mismatch));
 	if (it->mismatch.len || (ending == CASE_STUCK && failed_after_recovery(trace)))
@@ -310,6 +332,27 @@ static const struct {
 	[CASE_NOT_JUDGED] = {"not judged", DRILL_ERROR, VERDICT_RESET_ADVICE},
 };
 
+/* Replaces a verdict that would say nothing about the rules. */
+static void exempt(const struct judgement *it, enum case_ending ending,
+		   struct drill_case_result *result)
+{
+	const struct trace *trace = it->trace;
+	bool is_restart = trace->fault == FAULT_RESTART || trace->fault == FAULT_EARLY_RESTART;
+
+	if (it->refused && !it->has_twice && (is_restart || !may_pass(ending))) {
+		result->result = endings[CASE_NOT_JUDGED].name;
+		result->seen =
+			STR("cannot judge a restart under `confirm`, as a script heeds no refusal");
+		result->advice = STR("");
+	} else if (trace->has_no_client && ending == CASE_ONCE) {
+		result->seen = STR("the gateway sends this write in the background");
+	} else {
+		return;
+	}
+	result->verdict = DRILL_NOT_APPLICABLE;
+	result->caveats = result->seen;
+}
+
 void verdict_judge(const struct trace *trace, const struct case_rules *rules, struct arena *mem,
 		   struct drill_case_result *result)
 {
@@ -324,6 +367,7 @@ void verdict_judge(const struct trace *trace, const struct case_rules *rules, st
 		const struct written_route *route = &all->routes[i];
 
 		it.counts[i] = routes_count(all, route, trace);
+		discount_unheeded(&it, &it.counts[i], &route->expected);
 		ending = compare(&it.counts[i], &route->expected);
 		it.has_twice |= ending == CASE_TWICE;
 		it.has_content_twice |= ending == CASE_TWICE && it.counts[i].sent &&
@@ -368,13 +412,9 @@ void verdict_judge(const struct trace *trace, const struct case_rules *rules, st
 	result->advice = text_take(&advice, mem);
 	result->caveats = text_take(&caveats, mem);
 	result->effects_before = 0;
-	result->effects_after = own.accepted + own.allowed;
+	result->effects_after = own.accepted + own.allowed + it.unheeded;
 	result->effects_wanted = expected.accepted;
-	if (trace->has_no_client && ending == CASE_ONCE) {
-		result->verdict = DRILL_NOT_APPLICABLE;
-		result->caveats = result->seen =
-			STR("the gateway sends this write in the background");
-	}
+	exempt(&it, ending, result);
 }
 
 /* A long timeline keeps the part around the fault. */
