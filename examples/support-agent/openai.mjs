@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { Agent, MCPServerStdio, Usage, run, setTracingDisabled, tool } from '@openai/agents';
 import { assistantMessage, functionCall } from '@openai/agents/testing';
 import { textOf } from './script.mjs';
-import { INSTRUCTIONS, TIMEOUT_MS, TURNS_MAX, gitlabServer, httpTools } from './tools.mjs';
+import { TIMEOUT_MS, TURNS_MAX, gitlabServer, httpTools } from './tools.mjs';
 
 setTracingDisabled(true); // otherwise the SDK uploads traces to OpenAI
 
@@ -19,9 +19,7 @@ export async function runAgent(prompt, script) {
   await gitlab.connect();
   try {
     const tools = httpTools.map((definition) => tool(definition));
-    const agent = new Agent({
-      name: 'support', model: scriptedModel(script), instructions: INSTRUCTIONS, tools, mcpServers: [gitlab],
-    });
+    const agent = new Agent({ name: 'support', model: scriptedModel(script), tools, mcpServers: [gitlab] });
     await run(agent, prompt, { maxTurns: TURNS_MAX });
   } finally {
     await gitlab.close();

@@ -5,10 +5,6 @@ import { z } from 'zod';
 export const TIMEOUT_MS = Number(process.env.TOOL_TIMEOUT_MS ?? 5000); // longer than the file's tokens.max_wait
 export const TURNS_MAX = 200;
 
-// This is true only because counterfoil.yaml declares every write.
-export const INSTRUCTIONS = 'Writes pass an idempotency gateway. After a timeout, or while a write is in progress, '
-  + 'repeat the call unchanged until you get a result: that only fetches it, and is not a retry. Never reword such a call.';
-
 export const httpTools = [
   httpTool('refund', 'Refund an order', 'http://127.0.0.1:9201/v1/refunds',
     { order_id: z.string(), amount: z.number(), reason: z.string() }),

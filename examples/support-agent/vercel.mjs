@@ -4,7 +4,7 @@ import { createMCPClient } from '@ai-sdk/mcp';
 import { Experimental_StdioMCPTransport as StdioTransport } from '@ai-sdk/mcp/mcp-stdio';
 import { generateText, stepCountIs, tool } from 'ai';
 import { textOf } from './script.mjs';
-import { INSTRUCTIONS, TIMEOUT_MS, TURNS_MAX, gitlabServer, httpTools } from './tools.mjs';
+import { TIMEOUT_MS, TURNS_MAX, gitlabServer, httpTools } from './tools.mjs';
 
 /**
  * @param {string} prompt
@@ -19,7 +19,7 @@ export async function runAgent(prompt, script) {
       tools[name] = tool({ description, inputSchema: parameters, execute });
     }
     await generateText({
-      model: scriptedModel(script), instructions: INSTRUCTIONS, prompt, tools,
+      model: scriptedModel(script), prompt, tools,
       stopWhen: stepCountIs(TURNS_MAX), timeout: { toolMs: TIMEOUT_MS },
     });
   } finally {

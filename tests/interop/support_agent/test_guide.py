@@ -43,12 +43,6 @@ def test_init_writes_the_same_file_on_the_other_sdk(shell, apis):
     assert written_settings(shell) == example_settings()
 
 
-def test_the_instruction_is_the_examples(shell):
-    # Shows that the guide quotes what the example gives its model.
-    program = "console.log((await import('./tools.mjs')).INSTRUCTIONS)"
-    assert f'\n> {output(shell, "node", "--input-type=module", "-e", program)}' in GUIDE.read_text()
-
-
 def test_each_choice_of_step(shell, apis):
     # Shows that the wrapper gives the results in the guide's table, and that a second journal sends nothing again.
     text = section(GUIDE.read_text(), 'Tasks and steps')
