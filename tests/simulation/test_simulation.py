@@ -85,7 +85,8 @@ class Simulation(unittest.TestCase):
         for part in ('finish: resends again', 'is promised to a retry', 'stops a resend',
                      'command: dismiss', 'file: is changed', 'a tool finds nothing', 'gets the failure',
                      'hold: a retry is held', 'a tool call is refused once',
-                     'is sent with its idempotency key', 'error needs no operator'):
+                     'is sent with its idempotency key', 'error needs no operator', 'a request is refused once',
+                     'list: shows the write', 'list: lets a lost write be sent', 'list: cannot be read'):
             self.assertIn(part, summary)
 
     def test_servers_writes_follow_the_rule_of_their_call(self):

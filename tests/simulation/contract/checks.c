@@ -426,6 +426,9 @@ void contract_check_reader(const struct submission *request)
 {
 	const struct submission *write = submission_after(request->text, "effect-");
 
+	/* The shop's list shows each item to every caller. */
+	if (request->action->has_list && has_state(request, "unknown"))
+		return;
 	/* The upstream itself shows a record to the caller of a lookup. */
 	for_each_submission (each) {
 		if (write && each->hit == write && !is_other_caller(each, request, CERTAINLY))

@@ -10,7 +10,7 @@
 #include <sys/param.h>
 
 static const char dropped[] = "35. A write whose content key has ended holds no request";
-static const char unwarned[] = "36. A repeated tool call is refused once";
+static const char unwarned[] = "36. Under `confirm`, a repeat is refused once";
 static const char resent[] = "37. An unknown write is not resent after its key was freed";
 
 /* `mcp.wait` or a fault of the store can end a request during the commit of its result. */
@@ -184,13 +184,13 @@ bool is_repeat_refusal(const struct submission *request)
 static bool needs_refusal(const struct submission *write, const struct submission *request,
 			  enum certainty how)
 {
-	if (!contract.has_tools || write->action->for_ms || !write->executed ||
+	if (!confirms(write->action) || write->action->for_ms || !write->executed ||
 	    !has_same_key(write, request, how) ||
 	    is_other_caller(write, request, how == CERTAINLY ? POSSIBLY : CERTAINLY))
 		return false;
 	for_each_submission (each) {
-		bool is_refused =
-			is_repeat_refusal(each) && submission_after(each->text, "effect-") == write;
+		bool is_refused = is_repeat_refusal(each) && !has_state(each, "unknown") &&
+				  submission_after(each->text, "effect-") == write;
 
 		if (each == write || each == request || !has_same_key(write, each, POSSIBLY))
 			continue;
@@ -227,6 +227,10 @@ void content_check_refusal(const struct submission *request)
 {
 	const struct submission *write = submission_after(request->text, "effect-");
 
+	for_each_submission (each) { /* a response that was too large to store is not quoted */
+		if (!write && each->may_lack_response && has_same_key(each, request, POSSIBLY))
+			return;
+	}
 	if (!write || request->is_success || request->arrivals)
 		violate(unwarned, STR("the refusal quotes no result, or the call was sent"));
 	else if (!needs_refusal(write, request, POSSIBLY) || !may_be_given_before(write, request) ||

@@ -50,6 +50,8 @@ struct contract_action {
 	int for_ms;	       /* of BY_CONTENT; or 0 */
 	int extra_settle_ms;
 	bool has_finish, has_hold; /* unless the file has NO_SETTING */
+	bool confirms;		   /* also over HTTP */
+	bool has_list;		   /* a scan without a marker, which decides nothing */
 };
 
 /* How a file differs from the plain one. FILE_FLAGS is a sum of these, and EDIT toggles one. */
@@ -146,6 +148,7 @@ struct aftermath {
 	int64_t began, gained; /* that arrival, and contract.gained at that time */
 	int64_t unclear;       /* the last such arrival */
 	int64_t lost;	       /* when the upstream left that one's outcome open */
+	int64_t unlisted;      /* when a list last lacked it */
 	int64_t absent;	       /* when a probe proved that, since the last arrival */
 	bool is_unconfirmed;   /* by a 200 that misses `succeeded_when`; no probe can refute it */
 	bool is_cleared;       /* each arrival was rejected, or proved absent before the next */
@@ -251,6 +254,11 @@ extern struct contract_world {
 	int stalled_writes;	/* that the operator has sent or cancelled */
 } contract;
 
+static inline bool confirms(const struct contract_action *action)
+{
+	return contract.has_tools || action->confirms;
+}
+
 #define for_each_submission(each)                                                                  \
 	for (struct submission * (each) = contract.requests;                                       \
 	     (each) < contract.requests + contract.request_count; (each)++)
@@ -268,7 +276,9 @@ static inline bool is_per_task(const struct contract_action *action)
 
 static inline int settle_ms_of(const struct contract_action *action)
 {
-	return action->route.has_probe ? PROBE_SETTLE_MS + action->extra_settle_ms : 0;
+	return action->route.has_probe || action->has_list
+		       ? PROBE_SETTLE_MS + action->extra_settle_ms
+		       : 0;
 }
 
 static inline bool is_per_content(const struct submission *request)
@@ -434,6 +444,7 @@ const char *symptom_headers(const struct symptom *symptom);
 /* Answers a health check, probe, lookup or poll. */
 void shop_read(struct socket *socket, struct str message);
 /* Returns the structured content for a call of the tool `search`. */
+const char *shop_list(struct str request);
 const char *shop_search_by_tool(struct str call);
 void probe_check_wait(const struct submission *request);
 

@@ -127,6 +127,8 @@ static const struct contract_action actions[] = {
 	{{"held"}, BY_CONTENT, .has_hold = true},
 	{{"held_timed"}, BY_CONTENT, .has_hold = true, .for_ms = 1000},
 	{{"held_approved"}, BY_CONTENT, .has_hold = true, .has_approval = true},
+	{{"confirmed"}, BY_CONTENT, .has_hold = true, .confirms = true},
+	{{"listed"}, BY_CONTENT, .has_hold = true, .confirms = true, .has_list = true},
 };
 
 const struct content_rule content_rules[CONTENT_COUNT] = {
@@ -259,7 +261,7 @@ static const char *key_rules(const struct contract_action *action, int flags)
 	if (action->key == BY_CLIENT_KEY)
 		return ADD(text, "retention: forever");
 	if (action->key == BY_CONTENT)
-		ADD(text, "unique: {per: content%s%s}",
+		ADD(text, "unique: {per: content%s%s%s}", action->confirms ? ", confirm: true" : "",
 		    action->for_ms ? text_of(", for: %dms", action->for_ms).at : "",
 		    action->has_hold && duration_ms >= 0 ? text_of(", hold: %dms", duration_ms).at
 							 : "");
@@ -338,6 +340,17 @@ static const char *with_probe(const char *text, const struct contract_action *ac
 	return ADD(text, "  absent: {status: 200, empty: /data}}");
 }
 
+static const char *with_list(const char *text, const char *shop)
+{
+	if (contract.has_tools)
+		ADD(text, "probe: {call: list, with: {item: '{item}'},");
+	else
+		ADD(text, "probe: {get: '/list/{%s}?item={item}', found: {status: 200},", shop);
+	ADD(text, "  settle: %dms, timeout: %dms,", PROBE_SETTLE_MS, SEND_TIMEOUT_MS);
+	return ADD(text, "  scan: {items: %s/data, same: [/item], created: /created}}",
+		   contract.has_tools ? "/structuredContent" : "");
+}
+
 static const char *declaration_of(const struct contract_action *action, int flags)
 {
 	const char *name = action->route.name;
@@ -374,6 +387,8 @@ static const char *declaration_of(const struct contract_action *action, int flag
 	}
 	if (action->has_finish && !(flags & NO_SETTING))
 		ADD(text, "finish: %dms", file_duration_ms(action, flags));
+	if (action->has_list && !(flags & NO_SETTING))
+		return with_list(text, shop);
 	return action->route.has_probe && !(flags & NO_PROBE) ? with_probe(text, action, shop)
 							      : text;
 }

@@ -8,7 +8,8 @@
 
 static const char overlong[] = "49. After `hold`, a retry is sent";
 static const char resent[] = "50. A write that `hold` has let another follow is never resent";
-static const char untold[] = "51. A tool call follows an unknown write once its caller was told";
+static const char untold[] =
+	"51. Under `confirm`, a retry is refused once, unless a list lacks its write";
 static const char hasty[] = "52. That refusal waits for a late commit";
 
 /* From now(); INT64_MAX if it has certainly not been unknown. */
@@ -67,12 +68,6 @@ static bool has_other_operation(const struct submission *a, const struct submiss
 	return a->operation.len && b->operation.len && !str_equal(a->operation, b->operation);
 }
 
-/* The tool's own error has the problem only in its _meta, which no model reads. */
-static bool is_telling(const struct submission *request)
-{
-	return names(request, "Counterfoil: outcome-unknown") || is_repeat_refusal(request);
-}
-
 /* A client without a response may have been told, if the gateway thought it still waiting. */
 static bool may_have_been_told(const struct submission *write, const struct submission *request)
 {
@@ -85,7 +80,7 @@ static bool may_have_been_told(const struct submission *write, const struct subm
 		if (each == request || !has_same_key(write, each, POSSIBLY) ||
 		    MAX(each->began, from) > noticed(request->began))
 			continue;
-		if (is_lost || (is_telling(each) && each->ended >= from &&
+		if (is_lost || (is_repeat_refusal(each) && each->ended >= from &&
 				(each->ended <= noticed(request->began) || !is_undisturbed())))
 			return true;
 	}
@@ -108,6 +103,23 @@ static bool is_newest_unknown(const struct submission *write, const struct submi
 	       !(request->some_file & NO_SETTING) && !contract.has_jumped;
 }
 
+/* The earliest time at which a refusal may come without an item. */
+static int64_t commit_end(const struct submission *write, const struct submission *request)
+{
+	int64_t took = unknown_from(write) - write->after.began - MS;
+
+	if (write->action->has_list)
+		return unknown_from(write) + PROBE_SETTLE_MS * MS;
+	return unknown_from(write) + MIN(10 * took, (TOOL_WAIT_MS * 9 / 10 - REACTION_MS) * MS);
+}
+
+/* A list may only be trusted at `settle`, by when the shop has executed what it is going to. */
+static bool is_rightly_unlisted(const struct submission *write)
+{
+	return write->after.unlisted &&
+	       (!write->executed || contract.gained || contract.lost || !is_undisturbed());
+}
+
 void hold_check_refusal(const struct submission *request)
 {
 	const struct submission *write = NULL;
@@ -120,21 +132,26 @@ void hold_check_refusal(const struct submission *request)
 		    (has_same_key(each, request, CERTAINLY) && is_newest_unknown(each, request)))
 			write = each;
 	}
-	count("hold: a tool call is refused once");
-	if (!contract.has_tools || !may_be_due || request->arrivals)
+	count(contract.has_tools ? "hold: a tool call is refused once"
+				 : "hold: a request is refused once");
+	if (names(request, "equal item was created"))
+		count("list: shows the write");
+	if (!contract.has_tools && (request->status != 422 || request->retry_after_s > 0))
+		violate(untold, STR("the refusal invites an automatic retry"));
+	if (!confirms(request->action) || !may_be_due || request->arrivals)
 		violate(untold,
 			text_of("no unknown write is a reason to refuse #%d", request->number));
 	if (!write || write->arrivals != 1 || write->after.stopped.is_sent || !is_undisturbed())
 		return;
 	for_each_submission (each) {
-		if (is_telling(each) && str_equal(each->operation, request->operation) &&
+		if (is_repeat_refusal(each) && str_equal(each->operation, request->operation) &&
 		    each->answered >= write->arrived && is_before(each->answered, request) &&
 		    !content_may_be_unrecorded(write, each) && !(each->some_file & NO_SETTING))
 			violate(untold, text_of("#%d has been told already", each->number));
 	}
 	if (write->after.lost && !contract.gained && !contract.lost &&
-	    now() + ROUNDING_MS * MS < MIN(2 * unknown_from(write) - write->after.began,
-					   request->began + TOOL_WAIT_MS * MS))
+	    !names(request, "equal item was created") &&
+	    now() + ROUNDING_MS * MS < commit_end(write, request))
 		violate(hasty, text_of("#%d may still commit", write->number));
 }
 
@@ -143,9 +160,13 @@ void hold_check_arrival(const struct submission *request)
 	for_each_submission (each) {
 		if (each == request || !has_same_key(each, request, CERTAINLY))
 			continue;
-		if (contract.has_tools && is_newest_unknown(each, request) &&
-		    !may_have_been_told(each, request))
-			violate(untold, text_of("#%d repeats #%d", request->number, each->number));
+		if (confirms(request->action) && is_newest_unknown(each, request) &&
+		    !may_have_been_told(each, request)) {
+			count("list: lets a lost write be sent");
+			if (!is_rightly_unlisted(each))
+				violate(untold,
+					text_of("#%d repeats #%d", request->number, each->number));
+		}
 		if (each->was_unclear && !each->is_revealed && !each->after.stopped.is_sent)
 			count(each->key && each->key == request->key
 				      ? "hold: a retry is sent with its idempotency key"
@@ -174,6 +195,8 @@ void hold_check_response(const struct submission *request)
 		if (min_ms < 0)
 			continue;
 		count("hold: a retry is held");
+		if (confirms(request->action) && names(request, " s") && !names(request, "second"))
+			continue; /* its wait has run out */
 		if (request->began - noticed(each->after.lost) - contract.lost > max_ms * MS)
 			violate(overlong,
 				text_of("#%d still holds #%d", each->number, request->number));
@@ -211,9 +234,10 @@ bool hold_may_leave_to_client(struct str operation)
 	for_each_submission (each)
 		named = str_equal(each->operation, operation) ? each : named;
 	for_each_submission (write) {
-		if (contract.has_tools && write->action->has_hold && !write->action->has_approval &&
-		    write->was_unclear && (!named || has_same_key(named, write, POSSIBLY)) &&
-		    file_duration_ms(write->action, contract.file) >= 0)
+		if (confirms(write->action) && write->action->has_hold &&
+		    !write->action->has_approval &&
+		    (!named || has_same_key(named, write, POSSIBLY)) &&
+		    had_setting(write, POSSIBLY))
 			return true;
 	}
 	return false;

@@ -269,6 +269,15 @@ static const char *const finish_outlines[] = {
 	"; attempt fail_before|fail_after latency=40|80 backoff=5"
 	"; client mcp same_account; step * keyless pause=20|90|110|170",
 
+	/* Under `confirm`, retries overlap or leave while a write is late, lost or hard to see. */
+	"client http|http|remote|mcp file=32768|32768|0; step confirmed|listed|listed keyless=0|1"
+	UNKNOWN "latency=0|10|80|250 bad_search=0|0|0|1 backoff=0|5|200"
+	"; attempt timeout=0|0|10|100 crash=0|0|0|300 new_key=0|1 backoff=0|40",
+	"client http file=32768; step confirmed|listed|listed keyless" UNKNOWN "latency=10|80|250"
+	"; client http same_account; step * keyless pause=20|110|280|400; attempt timeout=0|0|60",
+	"client mcp file=32768; step listed keyless" UNKNOWN "latency=10|80|250"
+	"; client mcp same_account; step * keyless pause=20|110|280|400; attempt timeout=0|0|60",
+
 	/* The earlier operation is resolved, before or after another has followed it. */
 	HOLDER HELD UNKNOWN "resolve=1|1|2 hesitate=0|120|400 backoff=0|50|300"
 	"; attempt approve backoff=0|400",

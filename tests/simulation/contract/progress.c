@@ -53,12 +53,12 @@ static void visit_operation(struct str operation)
 {
 	struct str state = SPAN_AT(operation, "state"), id = unquoted(SPAN_AT(operation, "id"));
 	struct str unblocked_by = SPAN_AT(operation, "unblocked_by");
-	bool is_tool_error = span_is(unblocked_by, "tool_error");
+	bool is_left = span_is(unblocked_by, "tool_error") || span_is(unblocked_by, "confirm");
 
 	if ((span_is(unblocked_by, "later_success") && hold_may_have_superseded(id)) ||
-	    (is_tool_error && hold_may_leave_to_client(id))) {
-		count(is_tool_error ? "hold: a tool's error needs no operator"
-				    : "hold: a success ends an earlier write's entry");
+	    (is_left && hold_may_leave_to_client(id))) {
+		count(is_left ? "hold: a model's error needs no operator"
+			      : "hold: a success ends an earlier write's entry");
 		if (world.script->lines->option[CAPS]) /* it keeps its share until it is resolved */
 			command_start_for(id, RESOLVE, WITH_RESPONSE);
 		return;

@@ -235,6 +235,29 @@ static void search(struct socket *socket, struct str message)
 		send_list(socket, sent ? with_other_items(sent, records) : records);
 }
 
+/* Every effect for the item, oldest first. It reveals none, because the gateway only quotes it. */
+const char *shop_list(struct str request)
+{
+	int item = number_after(request, contract.has_tools ? "\"item\":" : "item=");
+	const char *records = "";
+
+	for_each_submission (each) {
+		if (each->content[IN_ITEM] != item || !each->arrivals)
+			continue;
+		if (search_fault(each) && search_fault(each) != LAGGING) {
+			count("list: cannot be read");
+			return "{\"message\":\"try later\"}";
+		}
+		if (each->executed)
+			records = text_of("%s%s%s", records, *records ? "," : "", shop_record(each))
+					  .at;
+		else
+			each->after.unlisted = now();
+	}
+	trace("upstream", "lists [%s]", records);
+	return text_of("{\"data\":[%s]}", records).at;
+}
+
 const char *shop_search_by_tool(struct str call)
 {
 	struct submission *found = NULL;

@@ -364,7 +364,13 @@ static void receive_write(struct socket *socket, struct str message, struct str 
 
 static void receive(struct socket *socket, struct str message, struct str body)
 {
-	if (str_starts_with(message, STR("GET ")))
+	if (str_starts_with(message, STR("GET /list/")))
+		upstream_send(socket, 200, "", shop_list(message));
+	else if (span_is(SPAN_AT(body, "params", "name"), "list"))
+		send_member(socket, body,
+			    text_of("\"result\":{\"content\":[],\"structuredContent\":%s}",
+				    shop_list(body)));
+	else if (str_starts_with(message, STR("GET ")))
 		shop_read(socket, message);
 	else if (span_is(SPAN_AT(body, "params", "name"), "search"))
 		send_member(socket, body,

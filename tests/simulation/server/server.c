@@ -11,6 +11,7 @@ enum { SERVER_CRASHES = 2, LATE_COMMIT_S = 60 };
 
 static const char repeated[] = "53. A server's write is repeated only after its model was told";
 static const char undecided[] = "54. A write that a probe can decide is never left to the model";
+static const char refused_twice[] = "60. One refusal counts for a call and for its write";
 static const char stuck[] = "55. A repeated call finishes, and is never sent to an operator";
 
 static const struct endpoint routes[] = {{"comment", "POST", .has_marker = true},
@@ -29,6 +30,7 @@ static struct {
 	int64_t last_crash;
 	bool has_replied; /* the server, to the open call */
 	bool has_crossed; /* a cancellation and a result may have */
+	bool is_refused;  /* the model has read a refusal, and has left no call since */
 	bool has_success; /* the server has had one */
 } state;
 
@@ -70,8 +72,8 @@ static void generate_runs(uint64_t seed, struct script *out)
 
 void server_generate(uint64_t seed, struct script *out)
 {
-	struct str outline =
-		STR("client mcp tools=0|1; step comment|review|command|email|keyed_email");
+	struct str outline = STR("client mcp tools=0|1 ok_false=0|0|1; step "
+				 "comment|review|command|email|keyed_email");
 
 	if (seed % 4 == 0) {
 		generate_runs(seed, out);
@@ -102,6 +104,7 @@ static const int *check_write(struct str unused)
 {
 	state.excuses += crash_excuses() && world.crashed > state.last_crash;
 	state.last_crash = world.crashed;
+	state.is_refused = false;
 	if (forge.writes > state.excuses && !state.wanted_writes)
 		violate(repeated, STR("the forge gets the write again"));
 	if (state.has_success && !crash_excuses() && !state.wanted_writes)
@@ -127,11 +130,17 @@ static void reply(const char *result)
 		     jsonrpc(text_of("\"id\":%s,\"result\":%s", state.call_id.at, result).at));
 }
 
+/* It reports a failed request without `isError`. */
+static bool hides_errors(void)
+{
+	return world.script->lines->option[OK_FALSE];
+}
+
 static void reply_with_status(void *unused)
 {
 	state.has_replied = true;
 	reply(text_of("{\"isError\":%s,\"content\":[{\"type\":\"text\",\"text\":\"%d\"}]}",
-		      state.status / 100 == 2 ? "false" : "true", state.status)
+		      state.status / 100 == 2 || hides_errors() ? "false" : "true", state.status)
 		      .at);
 }
 
@@ -207,6 +216,7 @@ static void press_stop(void *unused)
 	struct client *host = state.host;
 
 	count("server: the user stops a call");
+	state.is_refused = false;
 	host->is_waiting = false;
 	state.has_crossed |= state.has_replied;
 	socket_write(host->connection,
@@ -221,6 +231,7 @@ static void interrupt(void *unused)
 {
 	struct client *host = state.host;
 
+	state.is_refused = false;
 	if (!option(DISCONNECT) || host->connection->input.len) {
 		press_stop(NULL);
 		return;
@@ -255,12 +266,16 @@ static void read_result(struct str line)
 	static const char *const notes[] = {"possible-repeat", "outcome-unknown", "An equal item",
 					    "A write of this call was not sent"};
 	struct str content = SPAN_AT(line, "result", "content");
+	bool is_refusal = str_contains(content, STR("possible-repeat"));
 
 	for (int i = 0; i < COUNT_OF(notes); i++) {
 		if (str_contains(content, str_from(notes[i])))
 			count(text_of("server: the model reads %s", notes[i]).at);
 	}
-	state.excuses += str_contains(content, STR("possible-repeat"));
+	if (state.is_refused && is_refusal && !world.crashed)
+		violate(refused_twice, STR("the model is refused again"));
+	state.is_refused |= is_refusal;
+	state.excuses += is_refusal;
 	if (str_contains(content, STR("operator")))
 		violate(stuck, STR("the model is sent to an operator"));
 	if (str_contains(content, STR("An equal item")) && !forge.comments.len)
@@ -284,7 +299,8 @@ static void on_result(void *argument)
 		return;
 	}
 	read_result(line);
-	if (str_equal(SPAN_AT(line, "result", "isError"), STR("false"))) {
+	if (str_equal(SPAN_AT(line, "result", "isError"), STR("false")) &&
+	    str_contains(line, STR("\"text\":\"20"))) {
 		trace(host->name, "gets a result");
 		if (!forge.comments.len)
 			violate(repeated, STR("a success has no effect"));
