@@ -212,6 +212,14 @@ def test_unclear_list_is_refused_once_with_what_the_gateway_saw(tracker: Tracker
     assert tracker.post().status == 201 and forge.posts == 2
 
 
+def test_request_with_another_header_sees_nothing_of_the_list(tracker: Tracker) -> None:
+    """That header may be another user's credential."""
+    tracker.start(answer(504), settle='1s')
+    tracker.post(X_Token='ann')
+    refusal = tracker.post(X_Token='bob')
+    assert refusal.slug == 'possible-repeat' and b'ID 1' not in refusal.body and tracker.forge.posts == 1
+
+
 def test_retry_with_a_scan_waits_for_a_longer_hold(tracker: Tracker) -> None:
     tracker.start(answer(504, works=False), settle='100ms', unique={**CONFIRM, 'hold': '1s'})
     began = time.monotonic()

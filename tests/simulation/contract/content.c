@@ -227,8 +227,9 @@ void content_check_refusal(const struct submission *request)
 {
 	const struct submission *write = submission_after(request->text, "effect-");
 
-	for_each_submission (each) { /* a response that was too large to store is not quoted */
-		if (!write && each->may_lack_response && has_same_key(each, request, POSSIBLY))
+	for_each_submission (each) { /* its response is too large, or withheld */
+		if (!write && has_same_key(each, request, POSSIBLY) &&
+		    (each->may_lack_response || has_other_fingerprint(each, request, POSSIBLY)))
 			return;
 	}
 	if (!write || request->is_success || request->arrivals)

@@ -275,6 +275,9 @@ static const char *const finish_outlines[] = {
 	"; attempt timeout=0|0|10|100 crash=0|0|0|300 new_key=0|1 backoff=0|40",
 	"client http file=32768; step confirmed|listed|listed keyless" UNKNOWN "latency=10|80|250"
 	"; client http same_account; step * keyless pause=20|110|280|400; attempt timeout=0|0|60",
+	"client http|remote|mcp file=32768; step listed keyless=0|1"
+	"; attempt lose_request|fail_before|fail_early latency=10|280 backoff=5|200"
+	"; attempt timeout=0|100; attempt; attempt",
 	"client mcp file=32768; step listed keyless" UNKNOWN "latency=10|80|250"
 	"; client mcp same_account; step * keyless pause=20|110|280|400; attempt timeout=0|0|60",
 

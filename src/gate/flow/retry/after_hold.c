@@ -21,11 +21,14 @@ static void begin_wait(struct request *request, const struct declared_hit *hit);
 static enum scan_verdict verdict_of(const struct request *request);
 static int64_t waited_ms(const struct request *request);
 
-unsigned after_hold_conditions(struct request *request, const struct declared_hit *hit)
+unsigned after_hold_conditions(struct request *request, const struct retry *retry)
 {
+	const struct declared_hit *hit = retry->match.hit;
 	struct commit_wait *wait = &request->declared->wait;
 	int64_t now_ms = request->loop->now_ms;
-	bool has_scan = request->policy.action->probe.scan.is_declared;
+	/* A scan has the write's headers, and one that differs may be another user's credential. */
+	bool has_scan = request->policy.action->probe.scan.is_declared &&
+			retry->facts.request == REQUEST_IDENTICAL;
 	bool is_held = hit->reservation.hold_end_ms > request->declared->claim.found_ms &&
 		       reservation_is_active(hit->reservation) && has_scan &&
 		       request_confirms(request);

@@ -85,7 +85,7 @@ static void describe_match(struct request *request, struct retry *retry)
 	retry->facts.conditions =
 		(hit->is_unreported ? IF_UNREPORTED : 0u) |
 		(hit->reservation.state == RESERVATION_RECENT ? IF_RECENT : 0u) |
-		after_hold_conditions(request, hit) |
+		after_hold_conditions(request, retry) |
 		(hit->write == WRITE_UNSENT && fits_operation(request, hit) ? IF_CONTINUABLE : 0u);
 	request->decided.write = hit->record->id;
 	request->decided.is_keyed_retry = match->is_keyed_retry;

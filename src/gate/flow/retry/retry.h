@@ -46,7 +46,7 @@ enum { SLOTS_ADDED = 1 };
 bool slots_is_taken(const struct request *request, const struct store_operation *write);
 
 /* In after_hold.c: the conditions from IF_UNSCANNED on, and the steps of their verdicts. */
-unsigned after_hold_conditions(struct request *request, const struct declared_hit *hit);
+unsigned after_hold_conditions(struct request *request, const struct retry *retry);
 enum step after_hold_scan(struct request *request);
 enum step after_hold_wait(struct request *request);
 void after_hold_explain(struct request *request);
