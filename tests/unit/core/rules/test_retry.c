@@ -40,8 +40,9 @@ static bool sends(enum retry_verdict verdict)
 
 static void check_one_effect(const struct retry_facts *facts, enum retry_verdict verdict)
 {
-	bool has_key_ended = facts->key == RETRY_BY_BUSINESS_KEY && write_is_done(facts->write) &&
-			     facts->conditions & IF_RECENT;
+	bool has_key_ended = facts->key == RETRY_BY_BUSINESS_KEY &&
+			     ((write_is_done(facts->write) && facts->conditions & IF_RECENT) ||
+			      (facts->write == WRITE_UNKNOWN && facts->conditions & IF_ABSENT));
 
 	if (write_may_happen(facts->write) && !has_key_ended)
 		assert_false(sends(verdict));
