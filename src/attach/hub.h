@@ -12,6 +12,7 @@
 struct hub_report {
 	struct list link;
 	struct str run;
+	struct str profile; /* the first that it has; or empty */
 	struct run_report *report;
 	struct run_counters *counters;
 	struct run_history *history;

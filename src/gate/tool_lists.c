@@ -15,6 +15,7 @@ struct tool_lists {
 	struct tool_list {
 		int64_t key;
 		char *names; /* NULL: unused */
+		struct tool_bypass bypass;
 	} lists[LISTS_MAX];
 };
 
@@ -61,7 +62,9 @@ void tool_lists_put(struct tool_lists *lists, const struct settings *settings, s
 
 	pthread_mutex_lock(&lists->lock);
 	list = find(lists, fresh.key);
-	if (!list)
+	if (list)
+		fresh.bypass = list->bypass;
+	else
 		list = &lists->lists[lists->added++ % LISTS_MAX];
 	free(list->names);
 	*list = fresh;
@@ -76,6 +79,21 @@ bool tool_lists_have(struct tool_lists *lists, const struct settings *settings, 
 	has_list = find(lists, key_of(settings, server)) != NULL;
 	pthread_mutex_unlock(&lists->lock);
 	return has_list;
+}
+
+struct tool_bypass tool_lists_bypass(struct tool_lists *lists, const struct settings *settings,
+				     struct str server, const struct tool_bypass *next)
+{
+	struct tool_bypass last = {0};
+	struct tool_list *list;
+
+	pthread_mutex_lock(&lists->lock);
+	if ((list = find(lists, key_of(settings, server)))) {
+		last = list->bypass;
+		list->bypass = next ? *next : last;
+	}
+	pthread_mutex_unlock(&lists->lock);
+	return last;
 }
 
 bool tool_lists_lack(struct tool_lists *lists, const struct settings *settings,

@@ -96,6 +96,24 @@ static void write_unchecked(const struct gate *gate, const struct loaded_file *f
 	}
 }
 
+static void write_bypassed(const struct gate *gate, const struct loaded_file *file,
+			   struct json_writer *json)
+{
+	for (size_t i = 0; i < file->settings->mcp.server_count; i++) {
+		struct str server = file->settings->mcp.servers[i].name;
+		struct tool_bypass bypass =
+			tool_lists_bypass(gate->tool_lists, file->settings, server, NULL);
+
+		if (!bypass.tool[0])
+			continue;
+		json_open_object(json);
+		json_pair(json, "profile", str_from(bypass.profile));
+		json_pair(json, "server", server);
+		json_pair(json, "tool", str_from(bypass.tool));
+		json_close_object(json);
+	}
+}
+
 /* Whether a run with that file is active, or a wrapper has used it for a server of that name. */
 static bool is_reached(const struct gate *gate, const char *path, struct str server)
 {
@@ -141,6 +159,10 @@ void idle_rules_write(const struct gate *gate, struct json_writer *json)
 	json_put_array(json, "run_only_servers");
 	for (size_t i = 0; gate->overrides.is_background && i < all.count; i++)
 		write_run_only(gate, &all.files[i], json);
+	json_close_array(json);
+	json_put_array(json, "bypassed_profiles");
+	for (size_t i = 0; i < all.count; i++)
+		write_bypassed(gate, &all.files[i], json);
 	json_close_array(json);
 	json_put_array(json, "edited_files");
 	for (const struct loaded_file *file = all.files; file < all.files + all.count; file++) {

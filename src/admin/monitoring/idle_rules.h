@@ -6,8 +6,8 @@
 #include "json/json.h"
 
 /*
- * Adds `unmatched_actions`, `unchecked_servers`, `run_only_servers` and `edited_files`. Reads each
- * file in use.
+ * Adds `unmatched_actions`, `unchecked_servers`, `run_only_servers`, `bypassed_profiles` and
+ * `edited_files`. Reads each file in use.
  */
 void idle_rules_write(const struct gate *gate, struct json_writer *json);
 

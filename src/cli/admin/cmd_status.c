@@ -408,7 +408,9 @@ const struct command command_status = {
 		"last list, `unchecked_servers` the wrapped servers without such a list, and\n"
 		"`edited_files` the files in use whose edits are not loaded.\n"
 		"`run_only_servers` lists the MCP servers with an `upstream` whose rules apply\n"
-		"only under `counterfoil run`, while no run with their file is active.\n\n"
+		"only under `counterfoil run`, while no run with their file is active.\n"
+		"`bypassed_profiles` lists the profiles that saw no request during a write "
+		"call.\n\n"
 		"Exits 1 and names the problem if the gateway cannot take writes, as when its\n"
 		"disk is full.\n",
 	.options = options,

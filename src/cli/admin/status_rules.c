@@ -44,6 +44,21 @@ static void write_run_only(const struct json_value *item, struct arena *mem, str
 			     STR_ARG(server)));
 }
 
+static void write_bypassed(const struct json_value *item, struct arena *mem, struct buf *text)
+{
+	struct str profile = op_member_text(item, "profile", mem),
+		   server = op_member_text(item, "server", mem),
+		   tool = op_member_text(item, "tool", mem);
+
+	op_append_fact(
+		text, "Warning",
+		arena_printf(mem,
+			     "the %.*s profile saw no request during %.*s/%.*s, so it does not "
+			     "protect that tool. Check its host, and that the server obeys "
+			     "HTTPS_PROXY.",
+			     STR_ARG(profile), STR_ARG(server), STR_ARG(tool)));
+}
+
 static void write_file(const struct json_value *item, struct arena *mem, struct buf *text)
 {
 	struct str file = op_member_text(item, "file", mem);
@@ -77,5 +92,6 @@ void status_write_rules(struct admin_client *client, struct buf *text, struct js
 	status_write_list(client, "unmatched_actions", write_action, text, json);
 	status_write_list(client, "unchecked_servers", write_server, text, json);
 	status_write_list(client, "run_only_servers", write_run_only, text, json);
+	status_write_list(client, "bypassed_profiles", write_bypassed, text, json);
 	status_write_list(client, "edited_files", write_file, text, json);
 }

@@ -64,6 +64,8 @@ void mcp_ended_call_add(struct mcp_rpc *rpc, const struct mcp_message *response)
 
 	if (!call->run.len || list_is_empty(&call->link))
 		return;
+	if (rpc->call && is_success(response))
+		mcp_bypass_check(rpc);
 	list_remove(&call->link);
 	forget_old(session->hub, now_us);
 	ended = calloc(1, sizeof(*ended));

@@ -1,6 +1,7 @@
 sources += files(
   'bridge.c',
   'buffers.c',
+  'bypass.c',
   'catalog.c',
   'child.c',
   'ended_calls.c',

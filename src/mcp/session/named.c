@@ -29,6 +29,9 @@ static void remember_tools(struct mcp_session *session, struct editor *editor, s
 
 	if (!settings_mcp_server(settings, server) || !span_opens(tool.rest, '['))
 		return;
+	if (!session->hello.own_run[0]) /* its profile may have been removed */
+		tool_lists_bypass(session->hub->worker->gate->tool_lists, settings, server,
+				  &(struct tool_bypass){0});
 	while (!names->is_spoiled && span_next(&tool)) {
 		struct str name = span_text(editor, SPAN_AT(tool.value, "name"));
 

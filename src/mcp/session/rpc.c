@@ -65,6 +65,7 @@ static void enclose(struct mcp_session *session, struct mcp_rpc *rpc)
 						   1000 * mcp_settings(session)->mcp.wait_ms};
 	buf_init(&rpc->enclosing.arguments, MCP_MESSAGE_MAX);
 	enclosing_call_open(&session->hub->attach->calls, &rpc->enclosing);
+	mcp_bypass_begin(rpc);
 }
 
 /* Without them, the call is one that may have made any write. */

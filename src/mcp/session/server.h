@@ -54,6 +54,7 @@ struct mcp_rpc {
 	struct loop_timer question;	 /* runs while the server waits for the client's response */
 	struct str question_key;	 /* the id of that request, at an intercepted server */
 	struct enclosing_call enclosing; /* of a tool call whose server is intercepted */
+	uint64_t requests_before;	 /* that its server had sent by then; see bypass.c */
 	bool is_stopped;		 /* by the user */
 	struct loop_timer stop;		 /* runs once the server has been told that */
 	int64_t stop_us;		 /* when that last started; or 0 */
@@ -83,6 +84,10 @@ struct mcp_rpc *mcp_rpc_find_progress(struct mcp_session *session, struct editor
 				      struct str token);
 /* Sends a request that was held, and fails one that can get no response. */
 void mcp_rpc_review(struct mcp_session *session, struct mcp_rpc *rpc);
+
+/* bypass.c: when a tool call begins, and once it has succeeded. */
+void mcp_bypass_begin(struct mcp_rpc *rpc);
+void mcp_bypass_check(const struct mcp_rpc *rpc);
 
 /* server.c */
 void mcp_server_open(struct mcp_session *session);

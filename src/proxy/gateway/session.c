@@ -309,6 +309,8 @@ static void record_start(struct loop_post *post)
 					      .report = &session->shared->report,
 					      .counters = &session->shared->counters,
 					      .history = &session->history};
+	for (size_t i = 0; i < session->shared->target_count && !session->listed.profile.len; i++)
+		session->listed.profile = str_from(session->shared->targets[i].profile);
 	list_append(&session->hub->reports, &session->listed.link);
 	loop_timer_init(&session->saving, save_again);
 	save_again(&session->saving);
