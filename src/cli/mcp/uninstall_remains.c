@@ -33,7 +33,8 @@ void uninstall_remains_add(struct uninstall_remains *remains, const struct rewri
 			   "    It still runs mcp-remote. If that replaced an entry with a "
 			   "url, put the old one back.\n");
 	if (!find_directory(entry, &remains->config, data)) {
-		buf_printf(listing, "    Its file does not load here, so its records and pending "
+		buf_printf(listing, "    Its file is not trusted or does not load here, so its "
+				    "records and pending "
 				    "calls were not checked.\n");
 		return;
 	}

@@ -181,7 +181,8 @@ static void find_data(const struct settings *settings, const char *file,
 
 struct settings *mcp_config_peek(const char *file, char *out_data)
 {
-	const struct settings_override overrides = {.is_background = true};
+	const struct settings_override overrides = {.is_background = true,
+						    .trust.origin = FILE_FOUND};
 	struct settings *settings = NULL;
 	struct settings_report unused;
 	char path[PATH_MAX];

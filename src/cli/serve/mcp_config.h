@@ -21,7 +21,10 @@ enum { MCP_CONFIG_DATA_SIZE = PATH_MAX + SETTINGS_TEXT_MAX + 1 };
 [[nodiscard]] int mcp_config_load(const char *file, struct attach_hello *hello,
 				  struct settings **out_settings);
 
-/* Loads a file without printing its errors. NULL: it does not load. `out_data` may be NULL. */
+/*
+ * Loads a file that an entry names, without printing its errors. NULL: it does not load, or the
+ * user has not trusted it. `out_data` may be NULL.
+ */
 struct settings *mcp_config_peek(const char *file, char *out_data);
 
 /* The entries of a host mostly name one file, so the last one stays loaded. Empty when zeroed. */
