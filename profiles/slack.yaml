@@ -1,6 +1,7 @@
 # slack: Slack messages: confirms a message by its metadata, never resends
 # Hosts: slack.com, www.slack.com
 # Targets: channel channel_id
+# Bypassed by: slack-mcp-server slack-mcp-server@* */slack-mcp-server-linux-amd64 */slack-mcp-server-linux-arm64
 #
 # Sources:
 #   [1] npm packages @slack/web-api 8.8.0 and @slack/types: methods, metadata, include_all_metadata

@@ -1,6 +1,7 @@
 # stripe: Stripe: resends a POST with the same idempotency key
 # Hosts: api.stripe.com, files.stripe.com, connect.stripe.com, meter-events.stripe.com
 # Targets: payment_intent charge destination
+# Bypassed by: @stripe/mcp @stripe/mcp@* */@stripe/mcp/dist/index.js
 #
 # Sources:
 #   [1] https://docs.stripe.com/api/idempotent_requests

@@ -48,6 +48,9 @@ struct str profile_target_fields(struct str name);
 /* The members that the API may omit from a response, on its `# Optional:` line; or empty. */
 struct str profile_optional_members(struct str name);
 
+/* Whether this word of a command names an MCP server on some profile's `# Bypassed by:` line. */
+bool profile_is_bypassed_by(struct str word);
+
 /* Whether it resends writes with an idempotency key, which only the real API deduplicates. */
 bool profile_resends(const struct profile *profile);
 

@@ -12,13 +12,13 @@
 #include "cli/command.h"
 #include "cli/local_gateway.h"
 #include "cli/mcp/host_entries.h"
+#include "cli/mcp/host_marks.h"
 #include "cli/mcp/install_coverage.h"
 #include "cli/mcp/stable_program.h"
 #include "cli/mcp/uninstall_remains.h"
 #include "cli/serve/mcp_config.h"
 #include "cli/serve/run_targets.h"
 #include "config/mcp.h"
-#include "core/name_words.h"
 #include "mcp/install/host_file.h"
 #include "mcp/install/rewrite.h"
 #include "mcp/protocol/message.h"
@@ -99,8 +99,8 @@ static const char *keeps_remote(void *owner, const struct rewrite_entry *entry)
 		return "it is remote, and no action names it";
 	if (entry->reason)
 		return entry->reason;
-	if (installer->offer && name_is_exactly_among(entry->server, installer->offer->unreached))
-		return "it is remote, and was not reached";
+	if (host_mark_is_set(host_mark(installer->real_path, entry, entry->url)))
+		return "mcp init did not reach it, so it might not start; run that again for it";
 	if (!installer->are_files_named && host_file_is_tracked(installer->real_path))
 		return HOST_FILE_TRACKED;
 	installer->has_node = installer->has_node || has_node();
@@ -215,6 +215,17 @@ static void count_servers(struct installer *installer, bool is_saved)
 	installer->file_without_rule = 0;
 }
 
+/* For `mcp uninstall`, which finds only the known hosts' files by itself. */
+static void remember_name(const struct installer *installer)
+{
+	int64_t mark = host_mark(installer->real_path, NULL, STR(""));
+
+	if (!installer->rewrite.program)
+		host_mark_set(mark, NULL);
+	else if (installer->are_files_named && installer->file_servers[REWRITE_PROTECTED])
+		host_mark_set(mark, installer->real_path);
+}
+
 static void handle_file(void *owner, const char *host, const char *path)
 {
 	struct installer *installer = owner;
@@ -236,6 +247,8 @@ static void handle_file(void *owner, const char *host, const char *path)
 		   host_entries_rewrite(&installer->rewrite, path, buf_str(&file.content),
 					&installer->listing, &is_unknown, &text) &&
 		   save(installer, path, &file, buf_str(&text));
+	if (is_saved && !installer->is_preview)
+		remember_name(installer);
 	count_servers(installer, is_saved);
 	if (!is_saved)
 		installer->failures++;
@@ -251,7 +264,7 @@ static void handle_file(void *owner, const char *host, const char *path)
 static void handle_each_file(struct installer *installer)
 {
 	if (!installer->offer)
-		host_files_find(handle_file, installer);
+		host_files_find(!installer->rewrite.program, handle_file, installer);
 	for (const char *const *path = installer->offer ? installer->offer->files : NULL;
 	     path && *path; path++)
 		handle_file(installer, NULL, *path);
@@ -495,11 +508,10 @@ const struct command command_mcp_install = {
 	.name = "mcp install",
 	.summary = "wraps the servers in a host's configuration",
 	.usage = "[OPTIONS] [FILE…]",
-	.text = "FILE is JSON, JSON with comments, or TOML. Without one, the files of Claude "
-		"Code,\n"
-		"Claude Desktop, Cursor, VS Code, Gemini CLI and Codex are looked up for this "
-		"user\n"
-		"and this directory, and you are asked before they are changed.\n"
+	.text = "FILE is JSON, JSON with comments, or TOML. Without one, the files of the "
+		"hosts\n"
+		"in docs/reference/mcp.md are looked up for this user and this directory, and you\n"
+		"are asked before they are changed.\n"
 		"Each server is named after its entry. Comments, order and permissions are kept,\n"
 		"and a second run wraps only new servers. --profile and --host replace those\n"
 		"that an entry has; without them, it keeps its own. Exits 1 if a file cannot be\n"
@@ -519,8 +531,9 @@ const struct command command_mcp_uninstall = {
 	.name = "mcp uninstall",
 	.summary = "restores the entries that mcp install changed",
 	.usage = "[--dry-run] [--yes] [FILE…]",
-	.text = "Files are found as by mcp install. A file that has not changed since is restored\n"
-		"byte for byte; otherwise the other changes are kept. Servers that were wrapped "
+	.text = "Without FILE, it takes the files that mcp install finds, and all that were named\n"
+		"to it or to mcp init. A file that has not changed since is restored byte for\n"
+		"byte; otherwise the other changes are kept. Servers that were wrapped "
 		"by\n"
 		"hand stay wrapped, and recorded operations are kept. It names their directory,\n"
 		"and prints the command that cancels each tool call that is still unsent.\n",

@@ -5,7 +5,6 @@
 struct install_offer {
 	const char *const *files; /* the hosts' files, then NULL */
 	bool are_named;		  /* by the user */
-	const char *unreached;	  /* servers whose remote entries stay, each after a space */
 };
 
 enum { INSTALL_DECLINED = -1 };

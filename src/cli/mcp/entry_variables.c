@@ -18,8 +18,7 @@ struct search {
 /* After a move, another file may have an entry of this name that did not start this wrapper. */
 static bool has_host_file(const struct rewrite_entry *entry, const char *host_file)
 {
-	const struct document_node *args = document_member(entry->table, STR("args"));
-	const struct document_node *item = args ? args->first : NULL;
+	const struct document_node *item = entry->options;
 
 	while (host_file && item && !document_is_string(item, host_file))
 		item = item->next;
@@ -29,8 +28,7 @@ static bool has_host_file(const struct rewrite_entry *entry, const char *host_fi
 static void add_names(void *owner, const struct rewrite_entry *entry)
 {
 	const struct document_node *listed = document_member(entry->table, STR("env_vars"));
-	const struct document_node *item =
-		document_first(document_member(entry->table, STR("env")));
+	const struct document_node *item = document_first(entry->env);
 	struct search *search = owner;
 
 	if (!str_equal(entry->server, str_from(search->server)))
@@ -64,6 +62,6 @@ bool entry_variables_find(const char *host_file, const char *server, struct buf 
 
 	if (host_file)
 		search_file(&search, NULL, host_file);
-	host_files_find(search_file, &search);
+	host_files_find(false, search_file, &search);
 	return search.is_found && !out->is_spoiled;
 }

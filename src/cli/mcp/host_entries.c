@@ -93,8 +93,9 @@ bool host_entries_rewrite(const struct rewrite *rewrite, const char *path, struc
 				"it; free some, or raise the limit (ulimit -v)",
 				path);
 	if (r == REWRITE_NO_LIST && listing && may_hide_servers(path, &host.place, &document)) {
-		buf_printf(listing, "  unknown format: it has no mcpServers, mcp_servers or "
-				    "servers;\n  " BY_HAND "\n");
+		buf_printf(listing,
+			   "  unknown format: it has no mcpServers, or other known list of "
+			   "servers;\n  " BY_HAND "\n");
 		if (out_is_unknown)
 			*out_is_unknown = true;
 	}

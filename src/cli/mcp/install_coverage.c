@@ -22,20 +22,37 @@ static bool has_host_option(const struct rewrite *rewrite, const struct rewrite_
 	return false;
 }
 
-static bool has_rule(const struct settings *settings, const struct rewrite *rewrite,
-		     const struct rewrite_entry *entry)
+static bool can_intercept(const struct rewrite_entry *entry)
+{
+	bool can = !entry->is_converted && !profile_obstacle(entry->command->text, true);
+
+	for (const struct document_node *word = entry->argument; word; word = word->next)
+		can &= !profile_obstacle(word->text, false);
+	return can;
+}
+
+/* NULL if a rule applies. */
+static const char *find_lack(const struct settings *settings, const struct rewrite *rewrite,
+			     const struct rewrite_entry *entry)
 {
 	const struct settings_mcp_server *server = settings_mcp_server(settings, entry->server);
 	bool sees_http = has_host_option(rewrite, entry, "--host");
+	bool has_http_rule =
+		has_host_option(rewrite, entry, "--profile") || (server && server->profile.len);
 
 	for (size_t i = 0; i < settings->action_count; i++) {
 		const struct action *action = &settings->actions[i];
 
-		if (action->tool.len ? str_equal(action->server, entry->server) : sees_http)
-			return true;
+		if (action->tool.len && str_equal(action->server, entry->server))
+			return NULL;
+		has_http_rule |= !action->tool.len && sees_http;
 	}
-	return settings->undeclared == SETTINGS_UNDECLARED_DENY ||
-	       has_host_option(rewrite, entry, "--profile") || (server && server->profile.len);
+	if (settings->undeclared == SETTINGS_UNDECLARED_DENY)
+		return NULL;
+	if (!has_http_rule)
+		return COVERAGE_NO_RULE;
+	return can_intercept(entry) ? NULL
+				    : "its requests cannot be intercepted, and " COVERAGE_NO_RULE;
 }
 
 /* Only the user can have added one. */
@@ -54,10 +71,11 @@ static const char *find_gap(const struct settings *settings, const struct rewrit
 			    const struct rewrite_entry *entry)
 {
 	if (!settings)
-		return "its file does not load here; see counterfoil config check";
+		return "its file is not trusted or does not load here; review it, then pass it as "
+		       "--config";
 	if (!settings_admits_server(settings, entry->server))
 		return "it will not start, because its name resembles that of a declared server";
-	return has_rule(settings, rewrite, entry) ? NULL : COVERAGE_NO_RULE;
+	return find_lack(settings, rewrite, entry);
 }
 
 const char *install_coverage_check(struct install_coverage *coverage, const struct rewrite *rewrite,

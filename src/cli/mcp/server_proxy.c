@@ -2,7 +2,7 @@
 #include "cli/mcp/server_proxy.h"
 
 #include "cli/serve/mcp_config.h"
-#include "core/name_words.h"
+#include "mcp/install/rewrite.h"
 #include "proxy/process/enclosing.h"
 
 #include <stdlib.h>
@@ -71,26 +71,17 @@ static int copy_options(const struct command_call *call, struct command_call *ru
 	return status;
 }
 
-bool server_proxy_is_launcher(struct str program)
-{
-	return name_is_exactly_among(program, "ssh docker podman");
-}
-
 /* Such a server may still be reached in some set-ups, so this is no error. */
 static void warn_if_elsewhere(char *const *command)
 {
-	const char *name = base_name(command[0]);
-	bool is_remote = strcmp(name, "ssh") == 0;
+	const char *why = NULL;
 
-	for (char *const *word = command; *word; word++)
-		is_remote |= str_starts_with(str_from(base_name(*word)), STR("mcp-remote"));
-	if (is_remote)
-		command_message("--profile and --host do not apply to a remote server, which calls "
-				"its API from another machine; its tool calls are still protected");
-	else if (server_proxy_is_launcher(str_from(name)))
-		command_message(
-			"--profile and --host do not reach into a container; its tool calls "
-			"are still protected");
+	for (char *const *word = command; *word && !why; word++)
+		why = profile_obstacle(str_from(*word), word == command);
+	if (why)
+		command_message("--profile and --host do not apply to this server, because %s; its "
+				"tools' actions still do",
+				why);
 }
 
 int server_proxy_read(struct server_proxy *proxy, const struct command_call *call)

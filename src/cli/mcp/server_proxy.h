@@ -19,9 +19,6 @@ struct server_proxy {
 	struct mcp_companion companion;
 };
 
-/* Whether that program starts its server in a container or on another machine. */
-bool server_proxy_is_launcher(struct str program);
-
 /* Reads a call of `mcp --wrap`. EXIT_DONE, or EXIT_USAGE after a message. */
 [[nodiscard]] int server_proxy_read(struct server_proxy *proxy, const struct command_call *call);
 

@@ -163,7 +163,7 @@ static int declare(const struct command_call *call, const char *file, struct fou
 	for (size_t i = 0; i < call->operand_count; i++)
 		found_add_file(found, NULL, call->operands[i]);
 	if (!call->operand_count)
-		host_files_find(found_add_file, found);
+		host_files_find(false, found_add_file, found);
 	fflush(stdout);
 	only_adds = host_is_file(file) && found->has_file_in_use;
 	if (!only_adds && init_output_check(call->command, file) != EXIT_DONE)

@@ -68,14 +68,13 @@ static struct found_server *add_server(struct reading *reading, const struct rew
 /* Placeholders stay as they are written, and whatever looks like a secret is masked. */
 static struct str show_command(const struct rewrite_entry *entry, struct editor *editor)
 {
-	const struct document_node *env = document_member(entry->table, STR("env"));
 	const struct document_node *directory = document_member(entry->table, STR("cwd"));
 	struct str previous = STR("");
 	struct buf line, word;
 
 	buf_init(&line, MCP_LAUNCH_MAX);
 	buf_init(&word, MCP_LAUNCH_MAX);
-	for (const struct document_node *item = env ? env->first : NULL; item; item = item->next)
+	for (const struct document_node *item = document_first(entry->env); item; item = item->next)
 		buf_printf(&line, "%.*s=… ", STR_ARG(item->name));
 	for (const struct document_node *item = entry->command; item;
 	     item = item == entry->command ? entry->argument : item->next) {
@@ -121,9 +120,7 @@ static const char *read_launch(struct reading *reading, const struct rewrite_ent
 	if (!why && access(record.at, X_OK) != 0)
 		why = "its directory is missing or cannot be entered";
 	out->record = editor_take(editor, &record);
-	for (const struct document_node *item =
-		     document_first(document_member(entry->table, STR("env")));
-	     item; item = item->next)
+	for (const struct document_node *item = document_first(entry->env); item; item = item->next)
 		out->variables = arena_printf(&editor->mem, "%.*s=%.*s=", STR_ARG(out->variables),
 					      STR_ARG(item->name));
 	out->runs_bridge = rewrite_runs_bridge(entry);
@@ -135,14 +132,22 @@ static const char *read_launch(struct reading *reading, const struct rewrite_ent
 }
 
 static void add_launch(struct reading *reading, struct found_server *server,
-		       const struct found_launch *launch)
+		       const struct rewrite_entry *entry, const struct found_launch *launch)
 {
 	struct found_launch **link = &server->launches;
+	struct found_remote *remote;
 
 	while (*link && !str_equal((*link)->record, launch->record))
 		link = &(*link)->next;
 	if (!*link && (*link = arena_alloc(&reading->found->editor.mem, sizeof(**link))))
 		**link = *launch;
+	if (*link && launch->is_unpicked &&
+	    (remote = arena_alloc(&reading->found->editor.mem, sizeof(*remote)))) {
+		*remote = (struct found_remote){
+			host_mark(reading->real_path, entry, entry->argument->next->next->text),
+			(*link)->remotes};
+		(*link)->remotes = remote;
+	}
 	if (server->launches && !str_equal(server->launches->command, launch->command))
 		buf_printf(&reading->listing,
 			   "    warning: an entry above has this name and another command. They "
@@ -172,7 +177,7 @@ static void add_entry(void *owner, const struct rewrite_entry *entry)
 	    host_file_is_tracked(reading->real_path))
 		buf_printf(out, "    warning: " HOST_FILE_TRACKED "\n");
 	if (server && !why)
-		add_launch(reading, server, &launch);
+		add_launch(reading, server, entry, &launch);
 	if (server && why && entry->status != REWRITE_NO_SERVER)
 		server->is_incomplete = true;
 	if (reading->found->is_brief && !why && out->len == end)

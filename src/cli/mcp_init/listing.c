@@ -242,6 +242,13 @@ static void add_tool(struct found_server *server, struct str definition, struct 
 	(*link)->may_repeat |= flags & TOOL_WRITES && flags & TOOL_NOT_IDEMPOTENT;
 }
 
+/* A converted entry that cannot sign in would die at each start. */
+static void mark_remotes(const struct found_launch *launch, bool is_reached)
+{
+	for (const struct found_remote *remote = launch->remotes; remote; remote = remote->next)
+		host_mark_set(remote->mark, is_reached ? NULL : "unreached");
+}
+
 static void finish(struct job *job, struct found *found)
 {
 	struct str output, log, definition;
@@ -258,6 +265,7 @@ static void finish(struct job *job, struct found *found)
 	}
 	output = take_file(job->output, MCP_MESSAGE_MAX, &found->editor.mem);
 	log = take_file(job->log, BRIDGE_LOG_MAX, &found->editor.mem);
+	mark_remotes(job->launch, status == 0);
 	if (status != 0)
 		report_failure(job, job->pid > 0 ? output : STR("too many processes or open files"),
 			       log, found);
@@ -278,6 +286,9 @@ void found_list_tools(struct found *found)
 			struct job *job = &jobs[count % JOBS_MAX];
 
 			server->has_unreached |= launch->is_unpicked;
+			/* Another entry's tools may give its name an action. */
+			if (launch->is_unpicked && found_count_launches(server, false))
+				mark_remotes(launch, false);
 			if (launch->is_unpicked)
 				continue;
 			count++;

@@ -17,6 +17,8 @@
 
 #include <sys/param.h>
 
+#define DROP_PROFILE "leave out --profile, and use --protect"
+
 enum { HINT_SIZE = 512 };
 
 const char *profile_option_read(struct str text, struct arena *mem, struct profile_option *out)
@@ -151,12 +153,16 @@ static void set_offer(struct found_server *server, const struct profile *profile
 static bool apply_option(const struct profile_option *option, struct found *found)
 {
 	struct str name = option->profile.name;
-	bool has_match = false;
+	bool has_match = false, is_remote = false;
 
 	for (struct found_server *server = found->servers; server; server = server->next) {
+		struct str wanted = option->server.len ? option->server : name;
+		bool is_named =
+			str_equal(wanted, server->name) || str_equal(wanted, server->entry_name);
+
+		is_remote |= is_named && server->launches && !local_launch(server);
 		if (!local_launch(server) ||
-		    !(option->server.len ? str_equal(option->server, server->name) ||
-						   str_equal(option->server, server->entry_name)
+		    !(option->server.len ? is_named
 					 : rank_mention(server, name) &&
 						   (!server->offer.launch ||
 						    str_equal(server->offer.profile.name, name))))
@@ -164,7 +170,9 @@ static bool apply_option(const struct profile_option *option, struct found *foun
 		set_offer(server, &option->profile, option->host, &found->editor.mem);
 		server->offer.is_chosen = has_match = true;
 	}
-	if (!has_match)
+	if (!has_match && is_remote)
+		command_message("no profile reaches a remote server; " DROP_PROFILE);
+	else if (!has_match)
 		command_message("--profile %.*s matches no local server; name one, as in "
 				"--profile SERVER/%.*s",
 				STR_ARG(name), STR_ARG(name));
@@ -202,8 +210,13 @@ static struct str host_of(const struct found_offer *offer)
 /* Why the server's requests cannot be intercepted; or NULL. */
 static const char *obstacle_of(const struct found_offer *offer)
 {
+	struct str words = command_of(offer->launch), word;
 	struct host host;
 
+	while (words.len && str_split(&words, '\0', &word)) {
+		if (profile_obstacle(word, false))
+			return profile_obstacle(word, false);
+	}
 	if (offer->reach == REACH_ELSEWHERE)
 		return "it runs in a container or on another machine";
 	if (offer->reach == REACH_LOST_VARIABLES)
@@ -220,7 +233,9 @@ static void explain(const struct found_server *server, struct arena *mem)
 
 	line_print(
 		stdout, "",
-		arena_printf(mem, "The %.*s profile recovers lost responses for %s, %s %.*s. %s %s",
+		arena_printf(mem,
+			     "The %.*s profile can recover lost responses for %s, %s %.*s. %s %s "
+			     "If its writes go elsewhere, counterfoil status says so.",
 			     STR_ARG(offer->profile.name), server->name.at,
 			     host_of(offer).len ? "at" : "but its entry names no",
 			     STR_ARG(host_of(offer).len ? host_of(offer) : STR("host")),
@@ -270,8 +285,9 @@ static bool decide(struct found_server *server, enum offer_mode mode, struct are
 	if (!obstacle_of(offer) && !offer->is_chosen && mode == OFFER_ASK && !ask(offer, mem))
 		return false;
 	if (obstacle_of(offer) && (offer->is_chosen || mode != OFFER_MENTION))
-		command_message("the %.*s profile cannot apply to %s: %s", STR_ARG(name),
-				server->name.at, obstacle_of(offer));
+		command_message("the %.*s profile cannot apply to %s: %s%s", STR_ARG(name),
+				server->name.at, obstacle_of(offer),
+				offer->is_chosen ? "; " DROP_PROFILE : "");
 	else if (!host_of(offer).len && (offer->is_chosen || mode == OFFER_EXPLAIN))
 		command_message("give the host, as in --profile %s/%.*s=HOST", server->name.at,
 				STR_ARG(name));

@@ -1,7 +1,7 @@
 /* Inspects a running server's process (see reach.h). */
 #include "cli/mcp_init/reach.h"
 
-#include "cli/mcp/server_proxy.h"
+#include "mcp/install/rewrite.h"
 #include "proxy/process/procfs.h"
 #include "proxy/process/program.h"
 
@@ -96,7 +96,7 @@ enum reach reach_inspect(void)
 		return REACH_UNKNOWN;
 	/* Unlike the executable, this is the name of a script that stands for the launcher. */
 	own = procfs_read(pid, "comm", command, sizeof(command));
-	if (server_proxy_is_launcher(str_cut(own, str_find(own, '\n'))))
+	if (profile_obstacle(str_cut(own, str_find(own, '\n')), true))
 		return REACH_ELSEWHERE;
 	own = procfs_read(pid, "environ", environment + sizeof(HOOK_VARIABLE),
 			  TEXT_SIZE - sizeof(HOOK_VARIABLE));

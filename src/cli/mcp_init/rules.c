@@ -67,7 +67,7 @@ static bool names_server(const struct tool_rule *rule, const struct found_server
 void tool_rules_pick(const struct tool_rule *rules, size_t count, struct found *found)
 {
 	for (struct found_server *server = found->servers; server; server = server->next) {
-		for (size_t i = 0; i < count && !found_count_launches(server, false); i++) {
+		for (size_t i = 0; i < count; i++) {
 			if (names_server(&rules[i], server))
 				found_pick(server);
 		}

@@ -23,7 +23,7 @@ const char *tool_rule_read(struct str text, bool approves, struct arena *mem,
 /* The `hold` of a tool with a rule. `option` is that of --hold, or empty. */
 struct str tool_hold(const struct found_tool *tool, struct str option);
 
-/* Picks each remote server that a rule names in full, unless it also has a local entry. */
+/* Picks each remote server that a rule names in full. */
 void tool_rules_pick(const struct tool_rule *rules, size_t count, struct found *found);
 
 /* Gives each matching tool its rule, and checks its fields. False after a message. */

@@ -3,6 +3,7 @@
 #define CLI_MCP_INIT_SERVERS_H
 
 #include "cli/mcp/host_entries.h"
+#include "cli/mcp/host_marks.h"
 #include "cli/mcp_init/reach.h"
 #include "config/profiles.h"
 #include "json/span.h"
@@ -18,6 +19,11 @@ struct found_tool {
 	struct found_tool *next;
 };
 
+struct found_remote {
+	int64_t mark;
+	struct found_remote *next;
+};
+
 /* One way to start a server. */
 struct found_launch {
 	struct str record;    /* see mcp/process/launch.h; it has secrets */
@@ -25,6 +31,7 @@ struct found_launch {
 	struct str variables; /* the names in its entry's `env`, each between two = */
 	bool runs_bridge;     /* mcp-remote, which may ask for a sign-in */
 	bool is_unpicked;     /* a remote entry, which starts only if the user asks for it */
+	struct found_remote *remotes; /* the unconverted entries that start like this */
 	struct found_launch *next;
 };
 

@@ -16,6 +16,7 @@ enum tool_effect {
 	EFFECTS
 };
 
-enum tool_effect tool_effect_guess(struct str name);
+/* `text` is the name. */
+enum tool_effect tool_effect_guess(struct str text);
 
 #endif

@@ -228,20 +228,14 @@ static int offer_install(const struct draft *draft)
 	struct found *found = draft->found;
 	struct arena *mem = &found->editor.mem;
 	const char **files = arena_zalloc(mem, (found->file_count + 1) * sizeof(*files));
-	struct install_offer offer = {files, found->are_files_named, ""};
+	struct install_offer offer = {files, found->are_files_named};
 	size_t count = 0;
 
 	for (const struct found_file *file = found->files; files && file; file = file->next) {
 		if (may_install(draft, file))
 			files[count++] = file->path.at;
 	}
-	for (const struct found_server *server = found->servers; server; server = server->next) {
-		if (server->has_unreached && offer.unreached)
-			offer.unreached =
-				arena_printf(mem, "%s %s", offer.unreached, server->name.at).at;
-	}
-	return files && offer.unreached ? mcp_install_offer(draft->file.path, &offer)
-					: INSTALL_DECLINED;
+	return files ? mcp_install_offer(draft->file.path, &offer) : INSTALL_DECLINED;
 }
 
 /*

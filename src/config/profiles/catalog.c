@@ -10,9 +10,12 @@
 
 #include "base/embed.h"
 #include "base/err.h"
+#include "core/name_words.h"
 #include "core/nearest.h"
 
 #include <stdio.h>
+
+enum { BYPASS_LINE_SIZE = 512 };
 
 /* clang-format off */
 static const char *const texts[] = {
@@ -166,6 +169,20 @@ struct str profile_optional_members(struct str name)
 
 	return profile_find(name, &profile) ? line_after(profile.text.at, "\n# Optional: ")
 					    : STR("");
+}
+
+bool profile_is_bypassed_by(struct str word)
+{
+	char list[BYPASS_LINE_SIZE];
+	struct profile profile;
+
+	for (size_t i = 0; profile_at(i, &profile); i++) {
+		snprintf(list, sizeof(list), "%.*s",
+			 STR_ARG(line_after(profile.text.at, "\n# Bypassed by: ")));
+		if (name_is_among(word, list))
+			return true;
+	}
+	return false;
 }
 
 bool profile_resends(const struct profile *profile)

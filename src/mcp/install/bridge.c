@@ -1,5 +1,6 @@
-/* Recognises mcp-remote, and the URLs that it may get as an argument (see rewrite.h). */
+/* Recognises servers that run elsewhere, and the URLs that mcp-remote may get (see rewrite.h). */
 #include "base/url.h"
+#include "config/profiles.h"
 #include "core/name_words.h"
 #include "mcp/install/document.h"
 #include "mcp/install/rewrite.h"
@@ -23,12 +24,21 @@ bool rewrite_url_is_plain(struct str text)
 	return is_plain;
 }
 
+const char *profile_obstacle(struct str word, bool is_program)
+{
+	if (is_program && name_is_among(word, "docker */docker podman */podman"))
+		return "it runs in a container";
+	if (name_is_among(word, "mcp-remote mcp-remote@* */mcp-remote") ||
+	    (is_program && name_is_among(word, "ssh */ssh")))
+		return "it is a remote server";
+	return profile_is_bypassed_by(word) ? "it is known to bypass interception" : NULL;
+}
+
 bool rewrite_runs_bridge(const struct rewrite_entry *entry)
 {
 	bool is_bridge = entry->command && str_ends_with(entry->command->text, STR("mcp-remote"));
 
 	for (const struct document_node *word = entry->argument; word; word = word->next)
-		is_bridge |= str_equal(word->text, STR("mcp-remote")) ||
-			     str_starts_with(word->text, STR("mcp-remote@"));
+		is_bridge |= name_is_among(word->text, "mcp-remote mcp-remote@*");
 	return is_bridge;
 }

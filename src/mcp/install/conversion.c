@@ -26,15 +26,24 @@ const struct document_node *conversion_url(const struct document_node *table)
 	return url ? url : document_member(table, STR("serverUrl"));
 }
 
+/* Windsurf calls it `transport`, and earlier versions of Cline `transportType`. */
+static const struct document_node *find_type(const struct document_node *table)
+{
+	const struct document_node *type = document_member(table, STR("type"));
+
+	type = type ? type : document_member(table, STR("transport"));
+	return type ? type : document_member(table, STR("transportType"));
+}
+
 static struct remote read_remote(const struct rewrite_entry *entry)
 {
 	const struct document_node *table = entry->table;
 	struct remote remote = {
 		.url = conversion_url(table),
-		.type = document_member(table, STR("type")),
+		.type = find_type(table),
 		.headers = document_member(table,
 					   entry->is_toml ? STR("http_headers") : STR("headers")),
-		.env = document_member(table, STR("env")),
+		.env = entry->env,
 	};
 
 	if (entry->is_toml) {
@@ -126,11 +135,11 @@ static bool is_restorable(const struct editing *editing, const struct rewrite_en
 	     member = member->next) {
 		bool is_known = member == remote->url || member == type ||
 				member == remote->headers ||
-				(member == remote->env && !entry->is_toml);
+				(member == remote->env && !entry->is_toml && !entry->is_opencode);
 
 		if (!is_known &&
 		    name_is_exactly_among(member->name,
-					  "command args env env_vars type url httpUrl "
+					  "command args env environment env_vars type url httpUrl "
 					  "serverUrl headers http_headers bearer_token"))
 			return false;
 	}
@@ -156,14 +165,15 @@ const char *conversion_obstacle(const struct editing *editing, const struct rewr
 {
 	const struct remote remote = read_remote(entry);
 
-	for (const struct document_node *member = entry->table->first; member;
+	for (const struct document_node *member = entry->outer->first; member;
 	     member = member->next) {
 		if (name_is_among(member->name, "oauth* auth* scopes"))
 			return "mcp-remote would not use its OAuth client settings";
 		if (name_is_among(member->name, "*helper"))
 			return "mcp-remote would not run its header helper";
 	}
-	if (remote.type && !name_is_among(remote.type->text, "http sse streamable*"))
+	if (remote.type && !name_is_among(remote.type->text,
+					  entry->is_opencode ? "remote" : "http sse streamable*"))
 		return "its type is neither http nor sse";
 	if (remote.url->kind != DOCUMENT_STRING ||
 	    !(rewrite_url_is_plain(entry->url) ||
@@ -208,20 +218,23 @@ void conversion_begin(struct editing *editing, const struct rewrite_entry *entry
 {
 	const struct remote remote = read_remote(entry);
 
-	editing_set_string(editing, remote.type, "stdio");
+	editing_set_string(editing, remote.type, entry->is_opencode ? "local" : "stdio");
 	if (remote.vars_place)
 		list_variables(editing, &remote);
 	if (remote.headers && remote.env) {
 		extend_env(editing, entry, &remote);
 	} else if (remote.headers) {
-		editing_rename(editing, remote.headers, STR("env"));
+		editing_rename(editing, remote.headers, rewrite_env_name(entry));
 		for (const struct document_node *header = remote.headers->first; header;
 		     header = header->next)
 			editing_rename(editing, header,
 				       str_from(variable_of(editing, entry, header)));
 	}
 	editing_rename(editing, remote.url, STR("command"));
-	editing_add_string(editing, editing->rewrite->program, "");
+	buf_append_str(&editing->texts, entry->is_opencode ? STR("[ ") : STR(""));
+	editing_add_string(editing, editing->rewrite->program, entry->is_opencode ? ", " : "");
+	if (entry->is_opencode)
+		return;
 	if (!remote.args_place) {
 		editing_add_args_key(editing, remote.url);
 		return;
@@ -336,7 +349,7 @@ static void restore_env(struct editing *editing, const struct rewrite_entry *ent
 static void restore_member(struct editing *editing, const struct rewrite_entry *entry,
 			   const struct document_node *member, struct str text)
 {
-	const struct document_node *env = document_member(entry->table, STR("env")), *option = NULL;
+	const struct document_node *env = entry->env, *option = NULL;
 	struct remote_header header;
 	struct str part;
 
@@ -359,21 +372,23 @@ bool conversion_restore(struct editing *editing, const struct rewrite_entry *ent
 	const struct document_node *table = entry->table, *url = entry->argument, *previous = NULL;
 	const struct document_node *command = document_member(table, STR("command"));
 	const struct document_node *args = document_member(table, STR("args"));
-	const struct document_node *type = document_member(table, STR("type"));
+	const struct document_node *type = find_type(table);
 	const struct document_node *variables = document_member(table, STR("env_vars"));
 	struct str old_type = recorded(entry, "type");
 
 	while (url && !str_contains(url->text, STR("://")) &&
 	       !str_ends_with(url->text, STR(REWRITE_NO_SECRET)))
 		url = url->next;
-	if (!url || !recorded(entry, "command").len)
+	if (!url || !command || !recorded(entry, "command").len)
 		return false;
 	editing_rename(editing, command, recorded(entry, "command"));
 	buf_append_str(&editing->texts, editing_slice(editing, url->begin, url->end));
 	editing_replace(editing, command->begin, command->end);
-	if (type && type->end)
+	if (document_is_string(type, "stdio") || document_is_string(type, "local"))
 		editing_set_string(editing, type, old_type.len ? old_type.at : "http");
-	restore_env(editing, entry, document_member(table, STR("env")));
+	restore_env(editing, entry, entry->env);
+	if (command->kind == DOCUMENT_ARRAY)
+		return true;
 	if (variables && variables->end && recorded(entry, "env_vars").len)
 		restore_member(editing, entry, variables, recorded(entry, "env_vars"));
 	for (const struct document_node *member = table->first; member != args;

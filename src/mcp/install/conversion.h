@@ -8,6 +8,7 @@
  *   headers                env, where each value keeps its spelling under a variable's name
  *   bearer_token_env_var   env_vars, which also gets the variables of env_http_headers
  *
+ * opencode has a list in `command`, the type "local", and `environment`.
  * A member whose new name is taken gives its place to args. Each CONVERSION_MARK option has the
  * form NEW=OLD, and records what one member was. No header's value is ever among the arguments.
  */

@@ -1,6 +1,7 @@
 /* Expands the placeholders that hosts allow in an entry (see entry_launch.h). */
 #include "mcp/install/entry_launch.h"
 
+#include "core/name_words.h"
 #include "mcp/install/document.h"
 #include "mcp/process/remote_header.h"
 #include "mcp/process/wrapper.h"
@@ -30,13 +31,13 @@ static void refuse(struct expansion *expansion, const char *why)
 		expansion->why = why ? why : TOO_LARGE;
 }
 
-static void refuse_placeholder(struct expansion *expansion, struct str name)
+static void refuse_placeholder(struct expansion *expansion, struct str start, struct str name)
 {
 	struct str variable = str_cut(expansion->variable, NAME_SHOWN_MAX);
 
 	refuse(expansion,
-	       arena_printf(expansion->mem, "only its host can expand ${%.*s}; %s%.*s",
-			    STR_ARG(str_cut(name, NAME_SHOWN_MAX)),
+	       arena_printf(expansion->mem, "only its host can expand %.*s%.*s}; %s%.*s",
+			    STR_ARG(start), STR_ARG(str_cut(name, NAME_SHOWN_MAX)),
 			    !variable.len ? "write its actions by hand"
 			    : expansion->is_part
 				    ? "to list its tools, run this command with the whole value, "
@@ -64,8 +65,10 @@ static struct str predefined(const struct expansion *expansion, struct str name)
 	return (struct str){0};
 }
 
-static void expand_placeholder(struct expansion *expansion, struct str inside)
+static void expand_placeholder(struct expansion *expansion, struct str whole)
 {
+	struct str start = str_cut(whole, str_find(whole, '{') + 1);
+	struct str inside = str_of(whole.at + start.len, whole.len - start.len - 1);
 	struct str name = str_starts_with(inside, STR("env:")) && !str_contains(inside, STR(":-"))
 				  ? str_after(inside, STR(":"))
 				  : str_cut(inside, str_index(inside, STR(":-")));
@@ -78,18 +81,19 @@ static void expand_placeholder(struct expansion *expansion, struct str inside)
 		buf_append_str(expansion->out, predefined(expansion, inside));
 	else if (!name.len || str_span(name, REMOTE_VARIABLE_BYTES) < name.len ||
 		 str_contains(fallback, STR("${")))
-		refuse_placeholder(expansion, name);
+		refuse_placeholder(expansion, start, name);
 	else if (value && (value[0] || !has_fallback))
 		buf_append_str(expansion->out, str_from(value));
 	else if (has_fallback)
 		buf_append_str(expansion->out, fallback);
 	else if (document_member(expansion->own, name)) /* as for mcp-remote, which expands it */
-		buf_printf(expansion->out, "${%.*s}", STR_ARG(inside));
+		buf_append_str(expansion->out, whole);
 	else
 		refuse(expansion,
-		       arena_printf(expansion->mem,
-				    "${%.*s} has no value here; set that variable for this command",
-				    STR_ARG(str_cut(inside, NAME_SHOWN_MAX)))
+		       arena_printf(
+			       expansion->mem,
+			       "%.*s%.*s} has no value here; set that variable for this command",
+			       STR_ARG(start), STR_ARG(str_cut(inside, NAME_SHOWN_MAX)))
 			       .at);
 }
 
@@ -108,7 +112,6 @@ static void expand_bare_name(struct expansion *expansion, struct str name)
 /* Appends the value and a NUL. */
 static void expand(struct expansion *expansion, const struct document_node *node)
 {
-	bool is_literal = expansion->host == HOST_CODEX || expansion->host == HOST_CLAUDE_DESKTOP;
 	struct str text = node->text;
 
 	if (node->kind > DOCUMENT_STRING || str_find(text, '\0') < text.len)
@@ -118,22 +121,22 @@ static void expand(struct expansion *expansion, const struct document_node *node
 		buf_append_str(expansion->out, expansion->home);
 		text = str_from_index(text, 1);
 	}
-	while (!expansion->why && !is_literal && str_contains(text, STR("$"))) {
-		size_t end;
+	while (!expansion->why && text.len) {
+		size_t end = strchr("${", text.at[0]) ? str_find(text, '}') : text.len;
 
-		buf_append(expansion->out, text.at, str_find(text, '$'));
-		text = str_after(text, STR("$"));
-		end = str_find(text, '}');
-		if (str_starts_with(text, STR("{")) && end < text.len) {
-			expand_placeholder(expansion, str_of(text.at + 1, end++ - 1));
-		} else {
-			end = expansion->host == HOST_GEMINI ? str_span(text, REMOTE_VARIABLE_BYTES)
-							     : 0;
+		if (end < text.len &&
+		    name_is_among(text, host_facts[expansion->host].placeholders)) {
+			expand_placeholder(expansion, str_cut(text, ++end));
+		} else if (expansion->host == HOST_GEMINI && text.at[0] == '$') {
+			text = str_from_index(text, 1);
+			end = str_span(text, REMOTE_VARIABLE_BYTES);
 			expand_bare_name(expansion, str_of(text.at, end));
+		} else {
+			end = 1;
+			buf_append_byte(expansion->out, text.at[0]);
 		}
 		text = str_from_index(text, end);
 	}
-	buf_append_str(expansion->out, text);
 	buf_append_byte(expansion->out, '\0');
 }
 
@@ -164,15 +167,16 @@ static void write_environment(struct expansion *expansion, const struct document
 	}
 	for (const struct document_node *item = document_first(env); item; item = item->next) {
 		const char *name = arena_str(expansion->mem, item->name).at;
+		/* The host would ask the user for it, or read it from a file. */
+		bool needs_host = str_contains(item->text, STR("${input:")) ||
+				  str_contains(item->text, STR("{file:"));
 
 		if (item->kind == DOCUMENT_SCALAR && str_equal(item->text, STR("null")))
 			continue;
-		/* The host would ask the user for it. */
-		if (str_contains(item->text, STR("${input:")) && name && getenv(name))
+		if (needs_host && name && getenv(name))
 			continue;
-		expansion->variable =
-			str_contains(item->text, STR("${input:")) ? item->name : STR("");
-		expansion->is_part = !str_starts_with(item->text, STR("${")) ||
+		expansion->variable = needs_host ? item->name : STR("");
+		expansion->is_part = !name_is_among(item->text, "${* {*") ||
 				     str_find(item->text, '}') + 1 < item->text.len;
 		buf_printf(expansion->out, "%.*s=", STR_ARG(item->name));
 		if (expansion->host == HOST_VS_CODE && str_equal(item->name, STR("PATH")) &&
@@ -211,7 +215,6 @@ static void write_headers(struct expansion *expansion, const struct rewrite_entr
 const char *entry_launch_write(const struct rewrite_entry *entry, const struct host_place *place,
 			       struct arena *mem, struct buf *out)
 {
-	const struct document_node *env = document_member(entry->table, STR("env"));
 	struct expansion expansion = {.host = place->kind,
 				      .workspace = entry->project.len ? entry->project
 								      : str_from(place->workspace),
@@ -220,16 +223,17 @@ const char *entry_launch_write(const struct rewrite_entry *entry, const struct h
 				      .out = out};
 	bool starts_at_home = place->kind == HOST_VS_CODE && !place->is_projects;
 
-	/* Only VS Code calls its list "servers". */
-	if (!place->kind && str_equal(entry->list->name, STR("servers")))
+	if (entry->is_opencode && !place->kind)
+		expansion.host = HOST_OPENCODE;
+	else if (!place->kind && str_equal(entry->list->name, STR("servers")))
 		expansion.host = HOST_VS_CODE;
 	write_directory(&expansion, document_member(entry->table, STR("cwd")),
 			starts_at_home ? expansion.home : expansion.workspace);
-	write_environment(&expansion, env);
+	write_environment(&expansion, entry->env);
 	if (entry->is_converted)
 		write_bridge_variables(&expansion, entry->server);
 	buf_append_byte(out, '\0');
-	expansion.own = env;
+	expansion.own = entry->env;
 	expand(&expansion, entry->command);
 	for (const struct document_node *item = entry->argument; item; item = item->next)
 		expand(&expansion, item);

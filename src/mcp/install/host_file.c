@@ -22,12 +22,27 @@
 
 enum { ACL_MAX = 8192, FOUND_MAX = 256 };
 
-static const char *const host_names[] = {
-	[HOST_CLAUDE_CODE] = "Claude Code", [HOST_CLAUDE_DESKTOP] = "Claude Desktop",
-	[HOST_CURSOR] = "Cursor",	    [HOST_VS_CODE] = "VS Code",
-	[HOST_GEMINI] = "Gemini CLI",	    [HOST_CODEX] = "Codex",
+/* Below an editor's directory. */
+#define CLINE_FILE "User/globalStorage/saoudrizwan.claude-dev/settings/cline_mcp_settings.json"
+#define ROO_FILE   "User/globalStorage/rooveterinaryinc.roo-cline/settings/mcp_settings.json"
+
+const struct host_facts host_facts[HOST_KINDS] = {
+	[HOST_UNKNOWN] = {NULL, "${*"},
+	[HOST_CLAUDE_CODE] = {"Claude Code", "${*"},
+	[HOST_CLAUDE_DESKTOP] = {"Claude Desktop", ""},
+	[HOST_CURSOR] = {"Cursor", "${*"},
+	[HOST_VS_CODE] = {"VS Code", "${*"},
+	[HOST_GEMINI] = {"Gemini CLI", "${*"},
+	[HOST_CODEX] = {"Codex", ""},
+	[HOST_OPENCODE] = {"opencode", "{env:* {file:*"},
+	[HOST_ZED] = {"Zed", ""},
+	[HOST_ANTIGRAVITY] = {"Antigravity", ""},
+	[HOST_WINDSURF] = {"Windsurf", "${*"},
+	[HOST_CLINE] = {"Cline", "${env:*"},
+	[HOST_ROO_CODE] = {"Roo Code", "${env:* ${workspaceFolder}*"},
 };
 
+/* A project's pattern has no wildcard. Windsurf is also called Devin Desktop. */
 static const struct host_location locations[] = {
 	{HOST_CLAUDE_CODE, "CLAUDE_CONFIG_DIR", "", ".claude.json"},
 	{HOST_CLAUDE_DESKTOP, "XDG_CONFIG_HOME", "/.config", "Claude/claude_desktop_config.json"},
@@ -42,11 +57,32 @@ static const struct host_location locations[] = {
 	{HOST_VS_CODE, "COPILOT_HOME", "/.copilot", "mcp-config.json"},
 	{HOST_GEMINI, "GEMINI_CLI_HOME", "", ".gemini/settings.json"},
 	{HOST_CODEX, "CODEX_HOME", "/.codex", "config.toml"},
+	{HOST_OPENCODE, "XDG_CONFIG_HOME", "/.config", "opencode/opencode.json"},
+	{HOST_OPENCODE, "XDG_CONFIG_HOME", "/.config", "opencode/opencode.jsonc"},
+	{HOST_ZED, "XDG_CONFIG_HOME", "/.config", "zed/settings.json"},
+	{HOST_ANTIGRAVITY, NULL, "", ".gemini/config/mcp_config.json"},
+	{HOST_ANTIGRAVITY, NULL, "", ".gemini/antigravity/mcp_config.json"},
+	{HOST_WINDSURF, NULL, "", ".codeium/windsurf/mcp_config.json"},
+	{HOST_WINDSURF, NULL, "", ".codeium/mcp_config.json"},
+	{HOST_WINDSURF, "XDG_CONFIG_HOME", "/.config", "devin/mcp_config.json"},
+	{HOST_CLINE, "CLINE_DIR", "/.cline", "data/settings/cline_mcp_settings.json"},
+	{HOST_CLINE, "XDG_CONFIG_HOME", "/.config", "*/" CLINE_FILE},
+	{HOST_CLINE, NULL, "", ".*-server/data/" CLINE_FILE},
+	{HOST_ROO_CODE, "XDG_CONFIG_HOME", "/.config", "*/" ROO_FILE},
+	{HOST_ROO_CODE, NULL, "", ".*-server/data/" ROO_FILE},
 	{HOST_CLAUDE_CODE, NULL, NULL, ".mcp.json"},
 	{HOST_CURSOR, NULL, NULL, ".cursor/mcp.json"},
 	{HOST_VS_CODE, NULL, NULL, ".vscode/mcp.json"},
 	{HOST_GEMINI, NULL, NULL, ".gemini/settings.json"},
 	{HOST_CODEX, NULL, NULL, ".codex/config.toml"},
+	{HOST_OPENCODE, NULL, NULL, "opencode.json"},
+	{HOST_OPENCODE, NULL, NULL, "opencode.jsonc"},
+	{HOST_OPENCODE, NULL, NULL, ".opencode/opencode.json"},
+	{HOST_OPENCODE, NULL, NULL, ".opencode/opencode.jsonc"},
+	{HOST_ZED, NULL, NULL, ".zed/settings.json"},
+	{HOST_ANTIGRAVITY, NULL, NULL, ".agents/mcp_config.json"},
+	{HOST_WINDSURF, NULL, NULL, ".devin/mcp_config.json"},
+	{HOST_ROO_CODE, NULL, NULL, ".roo/mcp.json"},
 };
 
 bool host_location_directory(const struct host_location *location, char out[PATH_MAX])
@@ -97,27 +133,33 @@ static bool is_new(const char *path, const struct buf *seen)
 	return true;
 }
 
-void host_files_find(void (*found)(void *owner, const char *host, const char *path), void *owner)
+void host_files_find(bool adds_named,
+		     void (*found)(void *owner, const char *host, const char *path), void *owner)
 {
+	static const struct host_location named = {.directory = HOST_MARKS, .pattern = "*"};
+	size_t count = sizeof(locations) / sizeof(locations[0]);
 	struct buf pattern, seen;
 
 	buf_init(&pattern, PATH_MAX);
 	buf_init(&seen, FOUND_MAX * sizeof(struct stat));
-	for (size_t i = 0; i < sizeof(locations) / sizeof(locations[0]); i++) {
+	for (size_t i = 0; i < count + adds_named; i++) {
+		const struct host_location *location = i < count ? &locations[i] : &named;
 		glob_t paths;
 
 		buf_clear(&pattern);
-		if (!write_pattern(&locations[i], &pattern) ||
-		    glob(pattern.at, 0, NULL, &paths) != 0)
+		if (!write_pattern(location, &pattern) || glob(pattern.at, 0, NULL, &paths) != 0)
 			continue;
 		for (size_t n = 0; n < paths.gl_pathc; n++) {
+			char target[PATH_MAX];
+			const char *path =
+				i < count ? paths.gl_pathv[n] : realpath(paths.gl_pathv[n], target);
 			struct stat status;
 
-			if (!is_new(paths.gl_pathv[n], &seen))
+			if (!path || !is_new(path, &seen))
 				continue;
-			found(owner, host_names[locations[i].kind], paths.gl_pathv[n]);
+			found(owner, host_facts[location->kind].name, path);
 			/* Only now, because an edit gives the file a new inode. */
-			if (stat(paths.gl_pathv[n], &status) == 0)
+			if (stat(path, &status) == 0)
 				buf_append(&seen, &status, sizeof(status));
 		}
 		globfree(&paths);
@@ -130,6 +172,7 @@ void host_file_place(const char *path, struct host_place *out)
 {
 	char folder[PATH_MAX], home[PATH_MAX], whole[2 * PATH_MAX], pattern[PATH_MAX];
 	const char *name = strrchr(path, '/') ? strrchr(path, '/') + 1 : path;
+	size_t longest = 0;
 
 	*out = (struct host_place){0};
 	snprintf(whole, sizeof(whole), "%.*s.", (int)(name - path), path);
@@ -140,8 +183,9 @@ void host_file_place(const char *path, struct host_place *out)
 		size_t end = strlen(whole) - strlen(locations[i].pattern) - 1;
 
 		snprintf(pattern, sizeof(pattern), "*/%s", locations[i].pattern);
-		if (fnmatch(pattern, whole, 0) != 0)
+		if (strlen(pattern) < longest || fnmatch(pattern, whole, 0) != 0)
 			continue;
+		longest = strlen(pattern);
 		if (!locations[i].directory && end && end < PATH_MAX) {
 			snprintf(out->workspace, PATH_MAX, "%.*s", (int)end, whole);
 			/* In the home directory, that path may be the one of the user's file. */

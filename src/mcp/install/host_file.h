@@ -7,6 +7,9 @@
 #include <limits.h>
 #include <sys/stat.h>
 
+/* Below the home directory; see cli/mcp/host_marks.h. */
+#define HOST_MARKS "/.local/state/counterfoil/hosts"
+
 enum { HOST_FILE_MAX = 128 * 1024 * 1024 };
 
 enum host_kind {
@@ -17,7 +20,21 @@ enum host_kind {
 	HOST_VS_CODE,
 	HOST_GEMINI,
 	HOST_CODEX,
+	HOST_OPENCODE,
+	HOST_ZED,
+	HOST_ANTIGRAVITY,
+	HOST_WINDSURF,
+	HOST_CLINE,
+	HOST_ROO_CODE,
+	HOST_KINDS
 };
+
+struct host_facts {
+	const char *name;
+	const char *placeholders; /* those that it expands, in the format of core/name_words.h */
+};
+
+extern const struct host_facts host_facts[HOST_KINDS];
 
 struct host_location {
 	enum host_kind kind;
@@ -31,9 +48,10 @@ bool host_location_directory(const struct host_location *location, char out[PATH
 
 /*
  * Calls `found` once for each existing file of the known hosts: the user's, and those of the
- * working directory.
+ * working directory. With `adds_named`, those that were named to `mcp install` follow.
  */
-void host_files_find(void (*found)(void *owner, const char *host, const char *path), void *owner);
+void host_files_find(bool adds_named,
+		     void (*found)(void *owner, const char *host, const char *path), void *owner);
 
 struct host_place {
 	enum host_kind kind;

@@ -20,6 +20,8 @@ static const struct host_location locations[] = {
 	{HOST_GEMINI, NULL, NULL, ".gemini/settings.json"},
 	{HOST_CODEX, "CODEX_HOME", "/.codex", "config.toml"},
 	{HOST_CODEX, NULL, NULL, CODEX_FILE},
+	{HOST_OPENCODE, NULL, NULL, "opencode.json"},
+	{HOST_OPENCODE, NULL, NULL, "opencode.jsonc"},
 };
 
 enum relation { OF_USER, OF_PROJECT, OF_OTHER_PROJECT };
@@ -141,6 +143,7 @@ static bool turns_off(const struct host_place *place, const struct document_node
 	return lists(project, "disabledMcpServers", name) || lists(mcp, "excluded", name) ||
 	       (allowed && allowed->first && !lists(mcp, "allowed", name)) ||
 	       (place->kind == HOST_CODEX && is_switched_off(codex_entry(root, name))) ||
+	       (place->kind == HOST_OPENCODE && is_switched_off(document_member(mcp, name))) ||
 	       (place->is_projects && (lists(root, "disabledMcpjsonServers", name) ||
 				       lists(project, "disabledMcpjsonServers", name)));
 }
@@ -148,7 +151,7 @@ static bool turns_off(const struct host_place *place, const struct document_node
 bool host_settings_turn_off(const struct host_settings *settings, const struct rewrite_entry *entry)
 {
 	bool is_off =
-		is_switched_off(entry->table) || turns_off(&settings->place, entry->root, entry);
+		is_switched_off(entry->outer) || turns_off(&settings->place, entry->root, entry);
 
 	for (const struct related_file *file = settings->files; file; file = file->next)
 		is_off |= file->relation != OF_OTHER_PROJECT &&

@@ -18,12 +18,15 @@ enum { NAME_DIGEST_BYTES = 4 };
 static const char runs_counterfoil_already[] = "it already runs counterfoil";
 
 #define WORKSPACE "${workspaceFolder"
+#define LISTS	  "mcpServers mcp_servers servers context_servers"
 
 /* Lists of the only tools that a host offers: Gemini CLI's, Codex's and Copilot CLI's. */
 static const char *const filter_names[] = {"includeTools", "enabled_tools", "tools"};
 
 struct server {
+	struct str name;
 	const struct document_node *table, *command, *args;
+	struct document_node rest; /* stands for `args` if the command is a list's first item */
 	const struct document_node *dashes; /* in the args of a wrapper; or NULL */
 	bool is_installed, is_converted;
 };
@@ -70,7 +73,7 @@ static bool gets_hosts(const struct rewrite *rewrite, const struct server *serve
 {
 	const char *const *name = rewrite->servers;
 
-	while (name && *name && !str_equal(server->table->name, str_from(*name)))
+	while (name && *name && !str_equal(server->name, str_from(*name)))
 		name++;
 	return rewrite->hosts && (!name || *name) && !server->is_converted;
 }
@@ -183,20 +186,21 @@ static const struct document_node *find_before(const struct document_node *filte
 static void wrap(struct editing *editing, const struct server *server, struct str name)
 {
 	const struct document_node *command = server->command, *args = server->args;
+	bool is_list = args == &server->rest;
 
-	editing_add_string(editing, editing->rewrite->program, "");
-	if (args)
-		editing_replace(editing, command->begin, command->end);
-	else
+	editing_add_string(editing, editing->rewrite->program, is_list ? ", " : "");
+	if (!args)
 		editing_add_args_key(editing, command);
+	else if (!is_list)
+		editing_replace(editing, command->begin, command->end);
 	editing_add_string(editing, "mcp", ", ");
 	editing_add_option(editing, "--name", name.at);
 	add_missing_options(editing, server);
 	editing_add_string(editing, REWRITE_MARK, ", ");
 	editing_add_option(editing, "--wrap", "--");
 	buf_append_str(&editing->texts, editing_slice(editing, command->begin, command->end));
-	if (!args) {
-		buf_append_str(&editing->texts, STR(" ]"));
+	if (!args || is_list) {
+		buf_append_str(&editing->texts, is_list ? STR("") : STR(" ]"));
 		editing_replace(editing, command->begin, command->end);
 	} else if (args->first) {
 		buf_append_byte(&editing->texts, ',');
@@ -277,6 +281,12 @@ static void unwrap(struct editing *editing, const struct server *server)
 
 	if (name)
 		restore_filters(editing, server, name->text);
+	if (server->args == &server->rest) {
+		for (const struct document_node *item = server->command; item != original;
+		     item = item->next)
+			editing_remove_item(editing, item);
+		return;
+	}
 	buf_append_str(&editing->texts, editing_slice(editing, original->begin, original->end));
 	if (has_added_args(editing, server)) {
 		editing_replace(editing, server->command->begin, server->args->end);
@@ -313,32 +323,46 @@ static bool has_twice(const struct document_node *member)
 }
 
 /* Why the entry cannot be read as a command line; or NULL. */
-static const char *read_server(const struct document_node *table, struct server *out)
+static const char *read_server(const struct rewrite_entry *entry, struct server *out)
 {
+	const struct document_node *table = entry->table;
+	bool has_path = table != entry->outer && str_equal(table->name, STR("command"));
+
 	*out = (struct server){
+		.name = entry->name,
 		.table = table,
-		.command = document_member(table, STR("command")),
+		.command = document_member(table, has_path ? STR("path") : STR("command")),
 		.args = document_member(table, STR("args")),
 	};
+	if (!out->command && document_member(table, STR("settings")))
+		return "an extension starts it; give it a command instead";
 	if (!out->command)
 		return "not a stdio server";
+	if (has_twice(out->command) || has_twice(out->args))
+		return "it has command or args twice";
+	if (entry->is_opencode && out->command->kind == DOCUMENT_ARRAY && out->command->first) {
+		out->rest = *out->command;
+		out->command = out->rest.first;
+		out->rest.first = out->command->next;
+		out->args = &out->rest;
+	}
 	if (out->command->kind != DOCUMENT_STRING || !out->command->text.len)
 		return "its command is empty or not a string";
 	if (out->args && (out->args->kind != DOCUMENT_ARRAY || !out->args->end))
 		return "its args are not a list";
-	if (has_twice(out->command) || has_twice(out->args))
-		return "it has command or args twice";
 	return NULL;
 }
 
-/* Codex's field, and its earlier name. */
+/* Codex's field, its earlier name, and Zed's. */
 static bool runs_elsewhere(const struct document_node *table)
 {
 	const struct document_node *place = document_member(table, STR("environment_id"));
 	const struct document_node *former =
 		document_member(table, STR("experimental_environment"));
+	const struct document_node *remote = document_member(table, STR("remote"));
 
-	return (place && !document_is_string(place, "local")) ||
+	return (remote && str_equal(remote->text, STR("true"))) ||
+	       (place && !document_is_string(place, "local")) ||
 	       (former && !document_is_string(former, "local"));
 }
 
@@ -494,20 +518,32 @@ static void install(struct editing *editing, struct server *server, struct rewri
 	}
 }
 
+/* Cline nests an entry under `transport`, and earlier versions of Zed under `command`. */
+static const struct document_node *find_table(const struct document_node *outer)
+{
+	const struct document_node *command = document_member(outer, STR("command"));
+	const struct document_node *transport = document_member(outer, STR("transport"));
+
+	if (document_member(command, STR("path")))
+		return command;
+	return !command && !conversion_url(outer) && document_first(transport) ? transport : outer;
+}
+
 /* `entry` has its place in the file. */
 static void visit_server(struct editing *editing, struct rewrite_entry entry)
 {
 	const struct rewrite *rewrite = editing->rewrite;
-	const struct document_node *url = conversion_url(entry.table);
+	const struct document_node *url = conversion_url(entry.table = find_table(entry.outer));
 	char name[MCP_NAME_MAX + 1];
 	struct server server;
 
-	entry.name = entry.table->name;
+	entry.name = entry.outer->name;
+	entry.env = document_member(entry.table, rewrite_env_name(&entry));
 	entry.host = rewrite->host;
 	entry.root = editing->document->root;
 	entry.is_toml = editing->document->format == DOCUMENT_TOML;
 	entry.url = url ? url->text : STR("");
-	entry.reason = read_server(entry.table, &server);
+	entry.reason = read_server(&entry, &server);
 	derive_name(entry.name, name);
 	entry.server = str_from(name);
 	if (!entry.reason)
@@ -530,18 +566,33 @@ static void visit_server(struct editing *editing, struct rewrite_entry entry)
 		rewrite->report(rewrite->owner, &entry);
 }
 
+static bool has_opencode_type(const struct editing *editing, const struct document_node *entry)
+{
+	const struct document_node *type = document_member(entry, STR("type"));
+
+	return editing->document->format == DOCUMENT_JSON &&
+	       (document_is_string(type, "local") || document_is_string(type, "remote"));
+}
+
+/* opencode's entries are in `mcp` itself, or in its list `servers`. */
 static void visit_lists(struct editing *editing, const struct document_node *table,
 			struct str project)
 {
+	bool is_mcp = table && str_equal(table->name, STR("mcp"));
+
 	for (const struct document_node *list = document_first(table); list; list = list->next) {
+		bool is_entry = is_mcp && has_opencode_type(editing, list);
+		struct rewrite_entry entry = {.project = project, .list = is_entry ? table : list};
+
 		if (list->kind != DOCUMENT_TABLE ||
-		    !name_is_exactly_among(list->name, "mcpServers mcp_servers servers"))
+		    !(is_entry || name_is_exactly_among(list->name, LISTS)))
 			continue;
 		editing->has_list = true;
-		for (const struct document_node *entry = list->first; entry; entry = entry->next)
-			visit_server(editing, (struct rewrite_entry){.project = project,
-								     .list = list,
-								     .table = entry});
+		for (entry.outer = is_entry ? list : list->first; entry.outer;
+		     entry.outer = is_entry ? NULL : entry.outer->next) {
+			entry.is_opencode = is_mcp && has_opencode_type(editing, entry.outer);
+			visit_server(editing, entry);
+		}
 	}
 }
 

@@ -39,9 +39,12 @@ struct rewrite_entry {
 	enum rewrite_status status;
 	bool has_hosts; /* it has those of this rewrite */
 	bool is_toml;
-	const struct document_node *root, *list, *table; /* the file, its servers and this one */
-	const struct host_settings *host;		 /* that of the rewrite */
-	struct str url;	   /* with REWRITE_REMOTE; it may hold a secret */
+	bool is_opencode; /* its command is a list with the arguments, and `env` is `environment` */
+	const struct document_node *root, *list, *outer; /* the file, its servers and this one */
+	/* That, or its member with the command or URL; and the variables there, or NULL. */
+	const struct document_node *table, *env;
+	const struct host_settings *host; /* that of the rewrite */
+	struct str url;			  /* with REWRITE_REMOTE; it may hold a secret */
 	struct str server; /* its name in `mcp_servers`; empty if its wrapper has no --name */
 	struct str config; /* the --config that its wrapper had before this rewrite; or empty */
 	/* The server's own command, inside any wrapper, and its first argument. Or NULL. */
@@ -85,6 +88,11 @@ enum { REWRITE_NO_LIST = 2, REWRITE_BROKEN }; /* beside DOCUMENT_INVALID */
 [[nodiscard]] int rewrite_servers(const struct rewrite *rewrite, const struct document *document,
 				  struct buf *out);
 
+static inline struct str rewrite_env_name(const struct rewrite_entry *entry)
+{
+	return entry->is_opencode ? STR("environment") : STR("env");
+}
+
 /* The value that an option of the entry's wrapper had before this rewrite; or empty. */
 struct str rewrite_option(const struct rewrite_entry *entry, const char *name);
 
@@ -94,6 +102,9 @@ const struct document_node *rewrite_next_option(const struct rewrite_entry *entr
 
 /* Any part of an HTTP URL but its host may be a secret, so only the usual paths are plain. */
 bool rewrite_url_is_plain(struct str text);
+
+/* Why no profile reaches a server whose command has this word; or NULL. */
+const char *profile_obstacle(struct str word, bool is_program);
 
 /* Whether the entry's server is mcp-remote, as in such an entry. */
 bool rewrite_runs_bridge(const struct rewrite_entry *entry);

@@ -76,8 +76,8 @@ def test_predefined_variables_and_codex_without_any(user):
 
 @pytest.mark.every_case
 @pytest.mark.parametrize('name, text', [
-    ('opencode.json', '{"mcp": {"s": {"type": "local", "command": ["server"]}}}'),
-    ('settings.json', '{"context_servers": {"s": {"command": "server"}}}'),
+    ('crush.json', '{"mcp": {"s": {"type": "stdio", "command": "server"}}}'),
+    ('settings.json', '{"amp.mcpServers": {"s": {"command": "server"}}}'),
     ('.mcp.json', '{"github": {"type": "http", "url": "http://127.0.0.1:1/mcp"}}'),
     ('.cursor/mcp.json', '{"s": {"command": "server"}}'),
     ('config.yaml', 'extensions:\n  s:\n    cmd: server\n')])

@@ -90,6 +90,7 @@ def test_a_file_in_use_is_told_the_setting_once(user: User) -> None:
     user.run('mcp', 'install', '--yes', '--config', user.file)
     assert f'`profile: "gitea={HOST}"`' in user.init('--profile', 'gitea', status=1).stdout
     user.file.write_text(user.file.read_text().replace('gitea: {}', f'gitea: {{profile: "gitea={HOST}"}}'))
+    user.run('mcp', 'install', '--yes', '--config', user.file)  # which trusts the edit, as a restart of the host does
     assert 'profile' not in user.init('--protect', 'gitea/typed', status=1).stdout.replace(str(user.home), '')
 
 
@@ -111,7 +112,8 @@ def test_a_server_that_cannot_be_intercepted_gets_no_profile(user: User, kind: s
 
 @pytest.mark.parametrize('value, status, error', [
     ('gitae', 2, 'did you mean gitea?'), ('gitea=a/b', 2, 'without a path'), ('slack', 1, 'matches no local server'),
-    ('far/gitea=a.test', 1, 'matches no local server'), ('gitea', 1, '--profile gitea/gitea=HOST')])
+    ('far/gitea=a.test', 1, 'no profile reaches a remote server; leave out --profile'),
+    ('gitea', 1, '--profile gitea/gitea=HOST')])
 def test_a_wrong_option_writes_no_file(user: User, value: str, status: int, error: str) -> None:
     user.add(gitea=hooked(user, 'one', env={}), far={'url': 'http://127.0.0.1:9/mcp'})
     assert error in user.init('--profile', value, status=status).stderr and not user.file.exists()

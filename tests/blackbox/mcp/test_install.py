@@ -17,7 +17,7 @@ from harness.waiting import WAIT_SECONDS, eventually
 
 SAMPLES = ROOT / 'tests' / 'fuzz' / 'corpus' / 'host_config'
 PROGRAM = str(pathlib.Path(BINARY).resolve())
-OVERRIDES = ('CLAUDE_CONFIG_DIR', 'CODEX_HOME', 'COPILOT_HOME', 'GEMINI_CLI_HOME', 'XDG_CONFIG_HOME')
+OVERRIDES = ('CLAUDE_CONFIG_DIR', 'CLINE_DIR', 'CODEX_HOME', 'COPILOT_HOME', 'GEMINI_CLI_HOME', 'XDG_CONFIG_HOME')
 SIMPLE = {'.json': '{"mcpServers": {"a": {"command": "x"}}}', '.toml': '[mcp_servers.a]\ncommand = "x"\n'}
 USER_FILES = ['.claude.json', '.config/Claude/claude_desktop_config.json', '.cursor/mcp.json',
               '.config/Code/User/mcp.json', '.config/Code - Insiders/User/profiles/7f/mcp.json',

@@ -68,8 +68,7 @@ def call(user, entry, **env):
 def test_a_remote_server_is_reached_only_if_a_rule_names_it(user):
     user.add(hub=user.server('hub'), far={'url': URL, 'headers': {'X-Key': 'k ${KEY}'}}, both={'url': URL})
     user.add('.cursor/mcp.json', both=user.server('both'))
-    ran = user.init('--protect', '*/write', '--protect', 'f*/typed', '--protect', 'both/typed', status=1,
-                    env={**user.env, 'KEY': TOKEN})
+    ran = user.init('--protect', '*/write', '--protect', 'f*/typed', status=1, env={**user.env, 'KEY': TOKEN})
     assert "'f*/typed' matches no tool" in ran.stderr and not bridges(user)
     ran = user.run('mcp', 'init', '--protect', 'far/write', status=1, env={**user.env, 'KEY': TOKEN})
     assert 'runs the package mcp-remote@0.18.3 and needs Node.js' in ran.stdout and not bridges(user)

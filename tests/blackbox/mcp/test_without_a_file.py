@@ -108,7 +108,7 @@ def test_install_refreshes_only_the_entries_that_have_a_file(user):
     assert entries['kept']['args'] == ['mcp', '--host-file', str(file), *installed('--config', rules)['args'][1:]]
     assert os.access(entries['kept']['command'], os.X_OK) and {name: entries[name] for name in others} == others
     assert '1 of 7 servers protected' in said and '3 without a file: run counterfoil mcp init' in said
-    assert 'its file does not load' in said and 'has a removed option' in said
+    assert 'its file is not trusted or does not load' in said and 'has a removed option' in said
 
 
 def test_only_install_replaces_the_copy_that_hosts_start(user):

@@ -208,4 +208,4 @@ def test_wrong_options_start_nothing(shell, options, message):
 
 def test_bridge_to_a_remote_server_gets_a_warning(shell):
     start(shell, 'options', *HOST, server=(*POSTING, 'mcp-remote@latest')).request('ping')
-    assert 'do not apply to a remote server' in shell.wrapper_log.read_text()
+    assert 'do not apply to this server, because it is a remote server' in shell.wrapper_log.read_text()

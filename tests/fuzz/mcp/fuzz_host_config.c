@@ -25,7 +25,7 @@ static void check_launch(const struct rewrite_entry *entry)
 
 	arena_init(&mem, MEMORY);
 	buf_init(&record, MEMORY);
-	for (enum host_kind kind = HOST_UNKNOWN; kind <= HOST_CODEX; kind++) {
+	for (enum host_kind kind = HOST_UNKNOWN; kind < HOST_KINDS; kind++) {
 		buf_clear(&record);
 		if (!entry_launch_write(entry, &(struct host_place){kind, true, "/project"}, &mem,
 					&record))
