@@ -14,7 +14,7 @@ export class Problem extends Error {
 	}
 }
 
-const SESSION = '/api/session';
+const SESSION = '/api/session', REFRESH_TIMEOUT_MS = 30000;
 
 let session = null;
 let sessionChanged = () => {};
@@ -45,7 +45,7 @@ async function send(method, path, body, isRefresh) {
 		headers['Counterfoil-Refresh'] = '1';
 	try {
 		return await fetch(path, {
-			method, headers, credentials: 'same-origin', cache: 'no-store', redirect: 'error',
+			method, headers, credentials: 'same-origin', cache: 'no-store', redirect: 'error', signal: isRefresh ? AbortSignal.timeout(REFRESH_TIMEOUT_MS) : null,
 			body: body === undefined ? undefined : JSON.stringify(body),
 		});
 	} catch {
@@ -78,7 +78,11 @@ async function call(method, path, body, isRefresh) {
 }
 
 export const get = (path, isRefresh) => call('GET', path, undefined, isRefresh);
-export const post = (path, body) => call('POST', path, body ?? {});
+export const post = (path, body, isRefresh) => call('POST', path, body ?? {}, isRefresh);
+export const getOperation = (id, isRefresh = true) => get('/api/operations/' + encodeURIComponent(id), isRefresh);
+
+/* Null for what does not exist, or is not this user's to see. */
+export const orNull = (request) => request.catch((problem) => (problem.status === 404 ? null : Promise.reject(problem)));
 
 export function query(path, values) {
 	const pairs = Object.entries(values).filter(([, value]) => value !== '' && value !== null && value !== undefined);

@@ -2,30 +2,32 @@
  * Approvals: questions that wait for a person.
  *
  * What is sent with a decision is the fingerprint that was on the screen: if the question has become
- * another meanwhile, the gate refuses. A card that somebody is answering stays as it is while the
- * page refreshes; its time runs on.
+ * another meanwhile, the gate refuses.
  */
-import {Exact, h, replace, said, saidInParts, who, codeBlock, json, when, moment, count, badge, facts, fingerprint, emptyPlace, operationLink, field, span, state} from './dom.js';
-import {get, post} from './api.js';
+import {h} from './render.js';
+import {Exact, button, said, saidInLines, saidInParts, who, codeBlock, json, when, moment, count, badge, facts, fingerprint, emptyPlace, operationLink, span} from './dom.js';
+import {get, post, query} from './api.js';
 import {block} from './contents.js';
+import {subjectOf} from './decisions.js';
+import {draftOf, fetchCards, keep, keptIn} from './drafts.js';
+import {cardForms, decisionForm, obsoleteForm, reasonField} from './form.js';
 import {businessKey, keyAfter, keyCell} from './keys.js';
-import {countOf, fetchPage, filterForm, foldedFilter, pager, refresher, table} from './list.js';
-import {serverAndTool} from './operations.js';
+import {countOf, fetchPage, filterForm, foldedFilter, formatted, keptFold, pager, table} from './list.js';
+import {serverAndTool, stateOf} from './operations.js';
 
-const SOON_S = 120, SHOWN = 25, INDENT_MAX = 16;
+const SOON_S = 120, SHOWN = 25, SORTED = 2000, INDENT_MAX = 16;
 
-const ENDS = {
-	given: 'This request was approved in another session. It is sent, or has been.',
-	denied: 'This request was denied in another session, and will not be sent.',
-	expired: 'This request has expired and will not be sent.',
-	withdrawn: 'This request was cancelled, and will not be sent.',
+const SENT = {
+	running: 'It is being sent.',
+	completed: 'It was sent, and succeeded.',
+	failed: 'It was sent, and failed.',
+	unknown: 'It was sent, and its outcome is unknown.',
+	cancelled: 'It was then cancelled, and will not be sent.',
 };
 
-let numbers = 0;
-
-function secondsLeft(approval) {
-	return (Date.parse(approval.expires_at) - Date.now()) / 1000;
-}
+const isPending = (approval) => approval.operation.state === 'awaiting_approval';
+const idOf = (approval) => approval.operation.id;
+const byExpiry = (one, other) => one.expires_at.localeCompare(other.expires_at) || idOf(one).localeCompare(idOf(other));
 
 /* -- what it is --------------------------------------------------------------------- */
 
@@ -97,9 +99,8 @@ function payload(approval) {
 	if (approval.body_preview === null)
 		return h('p', {class: 'quiet'}, 'This request has no body.');
 	/* The gateway has written every invisible character as a code. Only line breaks and tabs are restored. */
-	const text = approval.body_preview.replace(/(\\u\{D\})?\\u\{A\}/g, '\n').replaceAll('\\u{9}', '\t');
-
-	return block('Request payload', indented(text));
+	approval.bodyText ??= indented(approval.body_preview.replace(/(\\u\{D\})?\\u\{A\}/g, '\n').replaceAll('\\u{9}', '\t'));
+	return block('Request payload', approval.bodyText);
 }
 
 /* Masks are equal, whatever is behind them. */
@@ -116,8 +117,20 @@ function changesSection(approval) {
 	return hasResult ? [h('h3', null, 'Changes'), changes(approval)] : null;
 }
 
+/* The parts of an amount are one change, as in `/amount` from 30.00 EUR to 40.00 EUR. */
+function payloadChanges({changed, amounts, previous}) {
+	const whole = (changed ?? []).map((change) => {
+		const path = [change.path, change.path.replace(/\/[^/]*$/, '')].find((pointer) => amounts?.[pointer] || previous.amounts?.[pointer]);
+		const [from, to] = [previous.amounts, amounts].map((texts) => texts?.[path] && new Exact(texts[path]));
+
+		return path === change.path || (from && to) ? {path, from: from ?? change.from, to: to ?? change.to} : change;
+	});
+
+	return [...new Map(whole.map((change) => [change.path, change])).values()];
+}
+
 function changes(approval) {
-	const changed = [...(approval.sent_changed ?? []), ...(approval.changed ?? [])];
+	const changed = [...(approval.sent_changed ?? []), ...payloadChanges(approval)];
 
 	if (!changed.length)
 		return h('p', null, 'The values shown are the same as in the previous request, ',
@@ -138,7 +151,7 @@ function answersSoFar(approval) {
 	return h('ul', {class: 'answers'}, approval.answers.map((answer) => h('li', null,
 		badge(answer.verdict, answer.verdict === 'approved' ? 'good' : 'bad'), ' ',
 		who(answer.agent || answer.by), ' ', when(answer.at ?? (answer.at_ms ? new Date(Number(answer.at_ms)).toISOString() : null)),
-		answer.why ? [': ', said(answer.why)] : null)));
+		answer.why ? [': ', saidInLines(answer.why)] : null)));
 }
 
 /* The gateway's test for one person: the same credential, or the same name in a shared account. It also enforces it. */
@@ -179,209 +192,134 @@ function equals(approval) {
 
 /* -- answering ---------------------------------------------------------------------- */
 
-function form(card, verdict) {
-	const {approval} = card;
-	const isDenial = verdict === 'deny';
-	const why = h('textarea', {rows: 2, name: 'why', required: isDenial, maxlength: 2000});
-	const send = h('button', {type: 'submit', class: isDenial ? 'danger' : 'primary'}, isDenial ? 'Deny request' : 'Approve request');
-	const alert = h('p', {class: 'alert', role: 'alert'});
+/* What the approver has reviewed. A warning that arrives later changes it too. */
+function subject(approval) {
+	const {facts: known, ...state} = subjectOf(approval.operation), {different_request: other, identical_write: identical, operation: {earlier_unknown: earlier}} = approval;
 
-	async function submit(event) {
-		event.preventDefault();
-		if (isDenial && !why.value.trim()) {
-			alert.textContent = 'Enter a reason for the requester.';
-			why.focus();
-			return;
-		}
-		send.disabled = true;
-		alert.textContent = '';
-		try {
-			await post(`/api/approvals/${encodeURIComponent(approval.operation.id)}/${verdict}`,
-				{fingerprint: approval.fingerprint, question: approval.question, ...(why.value.trim() ? {why: why.value.trim()} : {})});
-			card.decided(verdict);
-		} catch (problem) {
-			alert.textContent = problem.message;
-			send.disabled = false;
-		}
-	}
-	const made = h('form', {class: 'answer-form ' + verdict, onsubmit: submit, onkeydown: (event) => {
-		if (event.key === 'Escape')
-			card.close();
-	}},
-		field(isDenial ? 'Reason' : 'Note (optional)', why, isDenial ? 'Returned to the requester and recorded in the audit log.' : null),
-		isDenial ? null : h('p', {class: 'hint'}, 'This approves one execution of the request above, with fingerprint ',
-			h('code', null, String(approval.fingerprint).slice(0, 16) + '…'), '.'),
-		alert, h('div', {class: 'buttons'}, send, h('button', {type: 'button', class: 'plain', onclick: () => card.close()}, 'Back')));
-	return [made, isDenial ? why : send];
+	return {...state, facts: {...known, Requested: approval.asked?.at && moment(approval.asked.at), Fingerprint: approval.fingerprint.slice(0, 16) + '…',
+		'A different request was rejected, which differs in': other?.differs_in, 'An identical write succeeded': identical?.operation, 'An identical write is unknown': earlier?.operation}};
 }
 
-class Card {
-	constructor(approval, context, onDecided, reload) {
-		this.context = context;
-		this.onDecided = onDecided;
-		this.reload = reload;
-		this.time = h('span', {class: 'countdown'});
-		this.actions = h('div', {class: 'card-actions'});
-		this.details = h('details');
-		this.element = h('article', {class: 'card approval', 'data-operation': approval.operation.id}, this.details);
-		this.update(approval);
-	}
+function effectOfApproval({needed, given, operation: {obstacle}}) {
+	if (needed - given > 1)
+		return `It then needs ${count(needed - given - 1, 'more approver')}.`;
+	return obstacle ? ['The gateway cannot send it yet: ', said(obstacle), '.'] : 'The gateway then sends it.';
+}
 
-	get isBusy() {
-		return this.open || this.isDecided;
-	}
+function form(approval, forms, context) {
+	const id = idOf(approval), isDenial = forms.name === 'deny';
 
-	update(approval) {
-		const now = JSON.stringify(approval);
+	return decisionForm(subject(approval), forms.name, context, {
+		label: isDenial ? 'Deny request' : 'Approve request',
+		style: isDenial ? 'danger' : 'primary',
+		missing: isDenial ? 'Enter a reason for the requester.' : null,
+		send: (common) => post(`/api/approvals/${id}/${forms.name}`, {...common, fingerprint: approval.fingerprint, question: approval.question}),
+		done: () => forms.done(isDenial ? 'Denied.' : 'Approved.'),
+		back: forms.back,
+	}, reasonField(draftOf(id, forms.name), isDenial ? 'Reason' : 'Note (optional)', isDenial && 'Returned to the requester and recorded in the audit log.', isDenial),
+	isDenial ? null : h('p', {class: 'effect'}, 'This approves one execution of the request above, with fingerprint ',
+		h('code', null, approval.fingerprint.slice(0, 16) + '…'), '. ', effectOfApproval(approval)));
+}
 
-		if (this.isBusy || now === this.drawn)
-			return;
-		this.drawn = now;
-		this.approval = approval;
-		this.draw();
-		this.tick();
-	}
+/* Why this user may not approve it; null if they may. Approval is offered only for a request that the card shows in full. */
+function whyNotApprovable(approval, context) {
+	const notApprover = whyNotApprover(approval, context.session);
 
-	draw() {
-		const {approval} = this;
-		const title = 'approval-' + ++numbers;
-		const key = keyAfter(approval.summary === approval.action ? null : approval.summary, approval.operation);
+	if (approval.loadError)
+		return h('p', {class: 'alert', role: 'alert'}, 'The request could not be loaded, so it cannot be approved yet. ', approval.loadError);
+	if (!context.may('decide'))
+		return h('p', {class: 'quiet'}, 'Your role cannot see a request’s body and fields, or approve or deny it.');
+	if (approval.may_decide === false)
+		return h('p', {class: 'quiet'}, 'You are not one of this action’s approvers.');
+	if (notApprover)
+		return h('p', {class: 'done', tabindex: -1}, notApprover);
+	return approval.body_truncated ? h('p', {class: 'alert', role: 'alert'}, 'The body is too long to show in full. Check it at its source, and then run ',
+		h('code', null, 'counterfoil approve ' + idOf(approval)), ', with this gateway’s --data if it has one.') : null;
+}
 
-		this.element.setAttribute('aria-labelledby', title);
-		replace(this.details,
-			h('summary', {class: 'row'}, h('h2', {id: title, class: 'summary'}, said(approval.summary ?? approval.action), key),
-				approval.alike ? h('span', {class: 'chip'}, `+${approval.alike} identical`) : null,
-				h('span', {class: 'quiet'}, requester(approval)), reversibility(approval), this.time),
-			h('div', {class: 'chips'}, (approval.summary ?? approval.action).startsWith(approval.action) ? null : h('span', {class: 'chip'}, said(approval.action)),
-				approval.class ? h('span', {class: 'chip'}, said(approval.class)) : null),
-			approval.consequence ? h('p', {class: 'consequence'}, said(approval.consequence)) : null,
-			differentRequest(approval),
-			identicalWrite(approval),
-			earlierUnknown(approval.operation),
-			facts([
-				['Business key', key && businessKey(approval.operation, this.context.may('decide') && 'the request’s content')],
-				['Destination', destination(approval)],
-				['Path and query', approval.sent?.target?.includes('?') ? h('code', null, said(approval.sent.target)) : null],
-				['Headers', headers(approval)],
-				['Marker', approval.marker ? h('code', null, said(approval.marker.description)) : null],
-				['Requested by', [requester(approval), ', ', when(approval.asked?.at)]],
-				['Account', who(approval.asked?.account)],
-				['Task', approval.operation.task ? said(approval.operation.task) : null],
-				['Approvals', approval.needed > 1 ? `${approval.given} of ${approval.needed}` : null],
-				['Operation', operationLink(approval.operation.id)],
-			]),
-			answersSoFar(approval),
-			approval.loadError || !this.context.may('decide') ? null : [changesSection(approval), h('h3', null, 'Request payload'), payload(approval)],
-			h('p', {class: 'fingerprint-line'}, h('span', {class: 'quiet'}, 'Fingerprint '), fingerprint(approval.fingerprint)),
-			equals(approval), this.actions);
-		this.close();
-	}
+function choices(approval, forms, context) {
+	const refusal = whyNotApprovable(approval, context), mayDeny = context.may('decide') && approval.may_decide !== false;
 
-	close() {
-		const hadFocus = this.actions.contains(document.activeElement);
+	if (!approval.loadError && (forms.name === 'deny' ? mayDeny : forms.name && !refusal))
+		return form(approval, forms, context);
+	return [refusal, forms.name && !approval.loadError && obsoleteForm(subject(approval), forms.name),
+		h('div', {class: 'buttons'}, approval.loadError && button('Try again', () => context.refresh()),
+			!refusal && button('Approve…', () => forms.open('approve', '[type=submit]'), 'primary'), mayDeny && button('Deny…', () => forms.open('deny'), 'quiet-danger'))];
+}
 
-		this.open = false;
-		replace(this.actions, this.choices());
-		if (hadFocus)
-			this.actions.querySelector('button')?.focus();
-	}
+function presentOutcome(approval, context) {
+	const {state, obstacle, next_action: next, approval: {state: stand}} = approval.operation, own = context.decided.get(idOf(approval))?.text;
 
-	/* Approval is offered only for a request that the card shows in full. */
-	choices() {
-		const {loadError, body_truncated: isTruncated, operation} = this.approval;
-		const button = (text, style, onclick) => h('button', {type: 'button', class: style, onclick}, text);
-		const deny = this.context.may('decide') ? button('Deny…', 'quiet-danger', () => this.ask('deny')) : null;
-		const notApprover = whyNotApprover(this.approval, this.context.session);
+	if (stand === 'denied')
+		return `${own === 'Denied.' ? own : 'This request was denied in another session.'} Nothing was sent.`;
+	if (stand !== 'given')
+		return stand === 'expired' ? 'This request has expired and will not be sent.' : 'This request was cancelled, and will not be sent.';
+	return [own ?? 'This request was approved in another session.', ' ', SENT[state] ?? (obstacle ? ['The gateway cannot send it yet: ', said(obstacle), '.'] :
+		next?.what === 'retry' ? 'It is sent when its client retries.' : 'The gateway will send the request.')];
+}
 
-		if (loadError) {
-			return [h('p', {class: 'alert', role: 'alert'}, 'The request could not be loaded, so it cannot be approved yet. ', loadError),
-				h('div', {class: 'buttons'}, button('Try again', null, () => this.reload()), deny)];
-		}
-		if (!deny)
-			return h('p', {class: 'quiet'}, 'Your role cannot see a request’s body and fields, or approve or deny it.');
-		if (notApprover)
-			return [h('p', {class: 'done'}, notApprover), h('div', {class: 'buttons'}, deny)];
-		if (isTruncated) {
-			return [h('p', {class: 'alert', role: 'alert'}, 'The body is too long to show in full. Check it at its source, and then run ',
-				h('code', null, 'counterfoil approve ' + operation.id), ', with this gateway’s --data if it has one.'),
-			h('div', {class: 'buttons'}, deny)];
-		}
-		return h('div', {class: 'buttons'}, button('Approve…', 'primary', () => this.ask('approve')), deny);
-	}
+function ending(approval, forms, context) {
+	return [h('p', {class: 'done', tabindex: -1}, presentOutcome(approval, context), ' ', h('a', {href: '#/operations/' + idOf(approval)}, 'View operation')),
+		forms.name && obsoleteForm(subject(approval), forms.name)];
+}
 
-	ask(verdict) {
-		const [made, focus] = form(this, verdict);
+function countdown({expires_at: end}) {
+	const left = (Date.parse(end) - Date.now()) / 1000;
 
-		this.open = true;
-		replace(this.actions, made);
-		focus.focus();
-	}
+	return h('span', {class: left < SOON_S ? 'countdown soon' : 'countdown', title: moment(end)}, 'expires in ', h('b', null, span(left)));
+}
 
-	decided(verdict) {
-		const {approval} = this;
-		const more = verdict === 'approve' && approval.needed - approval.given > 1;
+function request(approval, key, context) {
+	return [h('div', {class: 'chips'}, (approval.summary ?? approval.action).startsWith(approval.action) ? null : h('span', {class: 'chip'}, said(approval.action)),
+		approval.class ? h('span', {class: 'chip'}, said(approval.class)) : null),
+	isPending(approval) && [approval.consequence ? h('p', {class: 'consequence'}, said(approval.consequence)) : null,
+		differentRequest(approval), identicalWrite(approval), earlierUnknown(approval.operation)],
+	facts([
+		['Business key', key && businessKey(approval.operation, context.may('decide') && 'the request’s content')],
+		['Destination', destination(approval)],
+		['Path and query', approval.sent?.target?.includes('?') ? h('code', null, said(approval.sent.target)) : null],
+		['Headers', headers(approval)],
+		['Marker', approval.marker ? h('code', null, said(approval.marker.description)) : null],
+		['Requested by', [requester(approval), ', ', when(approval.asked?.at)]],
+		['Account', who(approval.asked?.account)],
+		['Task', approval.operation.task ? said(approval.operation.task) : null],
+		['Approvals', approval.needed > 1 ? `${approval.given} of ${approval.needed}` : null],
+		['Operation', operationLink(idOf(approval))],
+	]),
+	answersSoFar(approval),
+	isPending(approval) && [approval.loadError || !context.may('decide') ? null : [changesSection(approval), h('h3', null, 'Request payload'), payload(approval)],
+		h('p', {class: 'fingerprint-line'}, h('span', {class: 'quiet'}, 'Fingerprint '), fingerprint(approval.fingerprint)), equals(approval)]];
+}
 
-		this.open = false;
-		this.isDecided = true;
-		replace(this.time);
-		replace(this.actions, h('p', {class: 'done', tabindex: -1},
-			verdict === 'deny' ? 'Denied. Nothing was sent.' : more ? 'Approval recorded. More approvals are required.' : 'Approved. The gateway will send the request.',
-			' ', h('a', {href: '#/operations/' + approval.operation.id}, 'View operation')));
-		this.actions.firstChild.focus();
-		this.element.classList.add('is-decided');
-		this.context.announce(verdict === 'deny' ? 'Denied.' : 'Approved.');
-		this.onDecided();
-	}
+function card(approval, list, context) {
+	const id = idOf(approval), forms = cardForms(id, list, context), isOpen = isPending(approval);
+	const key = keyAfter(approval.summary === approval.action ? null : approval.summary, approval.operation);
 
-	/* Only the gateway knows how the request ended: somebody else may have decided it in time. */
-	async over() {
-		if (this.isOver || this.isDecided || this.isAsking)
-			return;
-		this.isAsking = true;
-		const {id} = this.approval.operation, found = await get('/api/operations/' + encodeURIComponent(id), true).catch(() => null);
-		const end = found?.approval?.state === 'given' && found.state === 'cancelled' ? ENDS.withdrawn : ENDS[found?.approval?.state];
-
-		this.isAsking = false;
-		if (!end || this.isDecided)
-			return;
-		this.isOver = true;
-		this.open = false;
-		replace(this.time);
-		this.element.classList.add('is-over');
-		replace(this.actions, h('p', {class: 'done'}, end, ' ', h('a', {href: '#/operations/' + id}, 'View operation')));
-	}
-
-	tick() {
-		const left = secondsLeft(this.approval);
-
-		if (this.isDecided || this.isOver)
-			return;
-		this.time.className = 'countdown' + (left <= 0 ? ' over' : left < SOON_S ? ' soon' : '');
-		replace(this.time, left <= 0 ? null : ['expires in ', h('b', null, span(left))]);
-		this.time.title = moment(this.approval.expires_at);
-		if (left <= 0)
-			this.over();
-	}
+	return h('article', {class: isOpen ? 'card approval' : 'card approval is-over', key: id, 'data-operation': id, 'aria-labelledby': 'approval-' + id},
+		keptFold(list, id, null, {class: 'row'}, [h('h2', {id: 'approval-' + id, class: 'summary'}, said(approval.summary ?? approval.action), key),
+			isOpen && approval.alike ? h('span', {class: 'chip'}, `+${approval.alike} identical`) : null,
+			h('span', {class: 'quiet'}, requester(approval)), isOpen ? [reversibility(approval), countdown(approval)] : stateOf(approval.operation)],
+		() => [request(approval, key, context), h('div', {class: 'card-actions'}, (isOpen ? choices : ending)(approval, forms, context))]));
 }
 
 /* -- the page ----------------------------------------------------------------------- */
 
-/* The list has no bodies or changes, so each request is fetched, and fetched again when its entry changes. */
-async function whole(approval, known) {
-	const now = JSON.stringify(approval), was = known.get(approval.operation.id);
+/* The list has no bodies or changes, so each request is fetched. A closed one is fetched again only when its entry changes. */
+async function whole(id, listed, context) {
+	const now = JSON.stringify(listed), was = context.data?.cards.find((approval) => idOf(approval) === id);
 
-	if (was?.of === now)
-		return was.whole;
+	if (listed && was?.listed === now && !draftOf(id).expanded)
+		return was;
 	try {
-		const found = await get('/api/approvals/' + encodeURIComponent(approval.operation.id), true);
-		const made = {...found, alike: approval.alike, alike_ids: approval.alike_ids};
+		const found = await get('/api/approvals/' + encodeURIComponent(id), true);
 
 		if (!found)
 			throw new Error('The response was incomplete.');
-		known.set(approval.operation.id, {of: now, whole: made});
-		return made;
+		return {...found, ...listed && {alike: listed.alike, alike_ids: listed.alike_ids}, listed: now};
 	} catch (problem) {
-		return {...approval, loadError: problem.message};
+		if (!listed)
+			throw problem;
+		return {...listed, loadError: problem.message};
 	}
 }
 
@@ -401,11 +339,11 @@ function pastRow(approval) {
 	const answers = approval.answers ?? [], name = (answer) => who(answer.agent || answer.by);
 	const isShort = answers.length > 0 && approval.given < approval.needed && answers.every(({verdict}) => verdict === 'approved');
 
-	return h('tr', null, h('td', null, h('a', {href: '#/operations/' + approval.operation.id}, said(approval.summary || approval.operation.action))),
-		keyCell(approval.operation), h('td', null, state(approval.operation.state)),
+	return h('tr', {key: idOf(approval)}, h('td', null, h('a', {href: '#/operations/' + approval.operation.id}, said(approval.summary || approval.operation.action))),
+		keyCell(approval.operation), h('td', null, stateOf({...approval.operation, approval})),
 		h('td', {class: 'name'}, answers.length ? answers.map((answer) => h('div', null, answer.verdict, ' by ', name(answer))) : h('span', {class: 'quiet'}, 'no decision'),
 			isShort ? h('div', {class: 'quiet'}, `only ${approval.given} of ${approval.needed} approvals`) : null),
-		h('td', null, answers.filter(({why}) => why).map((answer) => h('div', null, answers.length > 1 ? [name(answer), ': '] : null, said(answer.why)))),
+		h('td', null, answers.filter(({why}) => why).map((answer) => h('div', null, answers.length > 1 ? [name(answer), ': '] : null, saidInLines(answer.why)))),
 		h('td', null, when(approval.asked?.at)));
 }
 
@@ -416,88 +354,50 @@ function past(list) {
 		table('History', ['Request', 'Key', 'State', 'Decision', 'Reason', 'Requested'], list.map(pastRow)));
 }
 
+/* A `cursor` is the number of requests to skip, and the gateway's cursor for the SORTED ones that they are among. */
+function listOf({values: {cursor = '', past: pastCursor, ...filter}}) {
+	const [skip, from = ''] = cursor.split('.');
+
+	return {skip: Math.max(0, parseInt(skip, 10) || 0), from, pastCursor, filter, list: query('approvals', filter)};
+}
+
+async function load(context) {
+	const {skip, from, pastCursor, filter, list} = listOf(context);
+	const [total, waiting, decided] = await Promise.all([countOf('awaiting_approval', filter),
+		fetchPage('/api/approvals', 'approvals', {...filter, cursor: from, state: 'waiting'}, SORTED),
+		fetchPage('/api/approvals', 'approvals', {...filter, cursor: pastCursor, state: 'past'}, SHOWN)]);
+	const listed = new Map(waiting.items.map((approval) => [idOf(approval), approval])), kept = [context.id || [], ...keptIn(list), ...context.ended].flat();
+	const own = kept.map((id) => listed.get(id)).filter(Boolean), folded = fold(waiting.items.sort(byExpiry));
+	const page = fold([...own, ...folded.slice(skip, skip + SHOWN)]).map(idOf);
+
+	if (context.id && !context.data) {
+		keep(list, context.id, {expanded: true});
+		context.ended.add(context.id);
+	} else if (folded.length === 1 && draftOf(idOf(folded[0])).expanded === undefined) {
+		keep(list, idOf(folded[0]), {expanded: true});
+	}
+	const cards = await fetchCards([...kept, ...page], context, (id) => whole(id, listed.get(id), context), isPending);
+	const fresh = waiting.items.filter((approval) => context.data && !context.data.listed.has(idOf(approval)));
+
+	if (fresh.length)
+		context.announce(`${count(fresh.length, 'new approval')}: ${fresh[0].summary ?? fresh[0].action}`);
+	return {total, listed, decided, isPartial: Boolean(waiting.next || from), cards: cards.sort((one, other) => (idOf(other) === context.id) - (idOf(one) === context.id) || byExpiry(one, other)),
+		next: skip + SHOWN < folded.length ? `${skip + SHOWN}.${from}` : waiting.next && `0.${waiting.next}`};
+}
+
 export const approvals = {
 	title: 'Approvals',
-	show(root, context) {
-		const cards = new Map(), known = new Map();
-		const alert = h('p', {class: 'alert', role: 'alert'});
-		const list = h('div', {class: 'cards'});
-		const history = h('div'), outdated = h('div');
-		const lead = h('p', {class: 'lead'}, 'Loading…');
-		const values = Object.fromEntries(context.search);
-		const {cursor, past: pastCursor, ...filter} = values;
-		const pages = pager('#/approvals', values), pastPages = pager('#/approvals', values, 'past');
-		const refresh = refresher(alert, load);
-		let isFirst = true;
+	load,
+	head(context) {
+		const {total, isPartial} = context.data ?? {};
 
-		replace(root, h('h1', null, 'Approvals'), lead, foldedFilter(filter, filterForm('#/approvals', 'Approvals', context, [['account', 'Account']])),
-			alert, outdated, list, pages.element, history, pastPages.element);
-
-		function place(waiting) {
-			const wanted = new Set(waiting.map((approval) => approval.operation.id));
-			const fresh = waiting.filter((approval) => !cards.has(approval.operation.id));
-
-			for (const [id, card] of cards) {
-				if (!wanted.has(id) && secondsLeft(card.approval) <= 1) {
-					card.over();
-				} else if (!wanted.has(id) && !card.isBusy && !card.isOver) {
-					card.element.remove();
-					cards.delete(id);
-					known.delete(id);
-				}
-			}
-			for (const approval of waiting) {
-				const id = approval.operation.id;
-				if (cards.has(id))
-					cards.get(id).update(approval);
-				else {
-					const card = new Card(approval, context, () => context.refreshCounts(), refresh);
-					card.details.open = context.id ? id === context.id : waiting.length === 1;
-					cards.set(id, card);
-					list.append(card.element);
-				}
-			}
-			list.querySelector('.empty')?.remove();
-			if (!cards.size)
-				list.append(emptyPlace('No pending approvals', 'New approval requests appear here automatically.'));
-			if (!isFirst && fresh.length)
-				context.announce(`${count(fresh.length, 'new approval')}: ${fresh[0].summary ?? fresh[0].action}`);
-			isFirst = false;
-		}
-
-		/* A linked request comes first, whichever page it is on. */
-		async function linked() {
-			let found;
-
-			try {
-				found = context.id ? await get('/api/approvals/' + encodeURIComponent(context.id), true) : null;
-			} catch (problem) {
-				replace(outdated, h('p', {class: 'notice'}, 'The linked request could not be loaded. ', problem.message));
-				return [];
-			}
-			const isPending = found?.operation.state === 'awaiting_approval';
-
-			replace(outdated, found && !isPending && !cards.has(context.id) ? h('p', {class: 'notice'}, 'The linked request is no longer pending. ',
-				state(found.operation.state), ' ', operationLink(found.operation.id)) : null);
-			return isPending ? [found] : [];
-		}
-
-		async function load() {
-			const [first, total, waiting, decided] = await Promise.all([linked(), countOf('awaiting_approval', filter),
-				fetchPage('/api/approvals', 'approvals', {...filter, cursor, state: 'waiting'}, SHOWN),
-				fetchPage('/api/approvals', 'approvals', {...filter, cursor: pastCursor, state: 'past'}, SHOWN)]);
-			const others = waiting.items.filter((approval) => approval.operation.id !== first[0]?.operation.id).sort((a, b) => (a.expires_at < b.expires_at ? -1 : 1));
-			const loaded = await Promise.all(fold([...first, ...others]).map((approval) => whole(approval, known)));
-
-			place(loaded.filter((approval) => approval.operation.state === 'awaiting_approval'));
-			lead.textContent = total ? `${count(total, 'pending approval')}. Open a request to review it.` : '';
-			replace(history, past(decided.items));
-			pages.show(waiting.next);
-			pastPages.show(decided.next);
-		}
-
-		const ticking = setInterval(() => cards.forEach((card) => card.tick()), 1000);
-		refresh();
-		return {refresh, stop: () => clearInterval(ticking)};
+		return [h('h1', null, 'Approvals'),
+			h('p', {class: 'lead'}, total ? `${count(total, 'pending approval')}, earliest expiry first${isPartial ? ` within each ${formatted(SORTED)}` : ''}. Open a request to review it.` : null),
+			foldedFilter(listOf(context).filter, filterForm('#/approvals', 'Approvals', context, [['account', 'Account']]))];
 	},
+	view: ({cards, next, decided}, context) => [
+		context.id && !cards.some((approval) => idOf(approval) === context.id) ? h('p', {class: 'notice'}, 'The linked request does not exist, or is no longer stored.') : null,
+		h('div', {class: 'cards'}, cards.map((approval) => card(approval, listOf(context).list, context))),
+		cards.some(isPending) ? null : emptyPlace('No pending approvals', context.values.cursor ? 'None are left on this page.' : 'New approval requests appear here automatically.'),
+		pager('#/approvals', context.values, next, 'cursor', ['First', 'Previous', 'Next']), past(decided.items), pager('#/approvals', context.values, decided.next, 'past')],
 };

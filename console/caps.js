@@ -1,7 +1,8 @@
 /* What each account has used of its caps in their current periods. */
-import {h, replace, said, who, when, badge, emptyPlace} from './dom.js';
+import {h} from './render.js';
+import {said, who, when, badge, emptyPlace} from './dom.js';
 import {query} from './api.js';
-import {fetchPage, refresher, table} from './list.js';
+import {fetchPage, table} from './list.js';
 
 const SHOWN = 1000, NOTICES = 3;
 
@@ -9,16 +10,14 @@ const share = (cap) => Number(cap.used) / Math.max(1, Number(cap.limit));
 const limit = (cap) => `${cap.text.limit} ${cap.currency ?? (cap.limit === 1 ? 'write' : 'writes')} per ${cap.per}`;
 
 /* Full caps come first, then those that have refused a write, and then the most used. */
-async function fetchCaps(cursor) {
+export async function fetchCaps(cursor) {
 	const page = await fetchPage('/api/caps', 'caps', {cursor}, SHOWN);
 
 	page.items.sort((one, other) => (other.full - one.full) || other.refused - one.refused || share(other) - share(one));
 	return page;
 }
 
-/* During a cluster's upgrade, the request may reach a gateway that has no caps. */
-export async function capNotices() {
-	const page = await fetchCaps().catch((problem) => (problem.status === 404 ? {items: []} : Promise.reject(problem)));
+export function capNotice(page) {
 	const refusing = page.items.filter((cap) => cap.full ?? cap.refused);
 
 	return refusing.length ? h('div', {class: 'notice'}, refusing.slice(0, NOTICES).map((cap) => h('div', null,
@@ -35,18 +34,9 @@ function capRow(cap) {
 
 export const caps = {
 	title: 'Caps',
-	show(root, context) {
-		const alert = h('p', {class: 'alert', role: 'alert'}), list = h('div');
-		const refresh = refresher(alert, async () => {
-			const {items, next} = await fetchCaps(context.search.get('cursor'));
-
-			replace(list, items.length ? table('Caps', ['Account', 'Action', 'Cap', 'Used', 'Remaining', 'Resets'], items.map(capRow)) :
-				emptyPlace('No caps in use', 'An action’s caps appear here once an account has used them in the current period.'),
-			next ? h('div', {class: 'buttons pager'}, h('a', {class: 'button', href: query('#/caps', {cursor: next})}, 'More caps')) : null);
-		});
-
-		replace(root, h('h1', null, 'Caps'), h('p', {class: 'lead'}, 'A new write that does not fit gets 429 until its cap resets. Retries are still replayed.'), alert, list);
-		refresh();
-		return {refresh};
-	},
+	load: ({values}) => fetchCaps(values.cursor),
+	head: () => [h('h1', null, 'Caps'), h('p', {class: 'lead'}, 'A new write that does not fit gets 429 until its cap resets. Retries are still replayed.')],
+	view: ({items, next}) => [items.length ? table('Caps', ['Account', 'Action', 'Cap', 'Used', 'Remaining', 'Resets'], items.map(capRow)) :
+		emptyPlace('No caps in use', 'An action’s caps appear here once an account has used them in the current period.'),
+	next ? h('div', {class: 'buttons pager'}, h('a', {class: 'button', href: query('#/caps', {cursor: next})}, 'More caps')) : null],
 };

@@ -3,7 +3,8 @@
  *
  * Each drawing has its numbers beside it as text: the picture is for the eye, never the only place.
  */
-import {h, s, clock, span} from './dom.js';
+import {h} from './render.js';
+import {clock, span, zone} from './dom.js';
 
 /* Outcomes in the groups that matter to whoever looks. */
 export const GROUPS = [
@@ -79,19 +80,19 @@ export function outcomeChart(columns) {
 				return null;
 			const base = sum;
 			sum += n;
-			return s('rect', {class: GROUPS[g].className, x: left + i * step + 1, width: Math.max(1, step - 2),
+			return h('rect', {class: GROUPS[g].className, x: left + i * step + 1, width: Math.max(1, step - 2),
 				y: y(sum), height: Math.max(1, y(base) - y(sum))});
 		});
 	});
 	const lines = [0, most / 2, most].filter(Number.isInteger).map((n) => [
-		s('line', {class: 'grid', x1: left, x2: width, y1: y(n), y2: y(n)}),
-		s('text', {class: 'tick', x: left - 8, y: y(n) + 4, 'text-anchor': 'end'}, COMPACT.format(n)),
+		h('line', {class: 'grid', x1: left, x2: width, y1: y(n), y2: y(n)}),
+		h('text', {class: 'tick', x: left - 8, y: y(n) + 4, 'text-anchor': 'end'}, COMPACT.format(n)),
 	]);
-	const marks = [0, 0.25, 0.5, 0.75].map((part) => s('text', {class: 'tick', x: left + part * (width - left), y: height - 5},
+	const marks = [0, 0.25, 0.5, 0.75].map((part) => h('text', {class: 'tick', x: left + part * (width - left), y: height - 5},
 		clock(columns[Math.floor(part * columns.length)].at).slice(0, 5)));
 	const total = columns.reduce((sum, column) => sum + column.counts.reduce((a, b) => a + b, 0), 0);
 
-	return s('svg', {class: 'chart', viewBox: `0 0 ${width} ${height}`, role: 'img',
+	return h('svg', {class: 'chart', viewBox: `0 0 ${width} ${height}`, role: 'img',
 		'aria-label': `Outcomes of ${total} requests over the last day; the numbers are in the list below`}, lines, bars, marks);
 }
 
@@ -127,11 +128,11 @@ function attemptMark(event, x, y) {
 	const isForwarded = event.handling === 'forwarded', tone = groupOf(event).className;
 	const end = y(isForwarded ? 'upstream' : 'dispatcher');
 
-	return s('g', {class: event.handling}, s('title', null, `${clock(event.at)} · ${outcomeName(event)}`),
-		event.handling ? s('line', {class: 'path', x1: x, x2: x, y1: y(event.by), y2: end}) : null,
-		isForwarded ? s('polygon', {class: tone, points: `${x - 7},${end - 8} ${x + 7},${end - 8} ${x},${end + 4}`}) : null,
-		event.handling && !isForwarded ? s('line', {class: 'stop', x1: x - 6, x2: x + 6, y1: end, y2: end}) : null,
-		s('circle', {class: 'dot ' + tone, cx: x, cy: y(event.by), r: 6.5}));
+	return h('g', {class: event.handling}, h('title', null, `${clock(event.at)} · ${outcomeName(event)}`),
+		event.handling ? h('line', {class: 'path', x1: x, x2: x, y1: y(event.by), y2: end}) : null,
+		isForwarded ? h('polygon', {class: tone, points: `${x - 7},${end - 8} ${x + 7},${end - 8} ${x},${end + 4}`}) : null,
+		event.handling && !isForwarded ? h('line', {class: 'stop', x1: x - 6, x2: x + 6, y1: end, y2: end}) : null,
+		h('circle', {class: 'dot ' + tone, cx: x, cy: y(event.by), r: 6.5}));
 }
 
 export function timeline(operation, events) {
@@ -142,13 +143,13 @@ export function timeline(operation, events) {
 	const at = spread(times, from, to, left + 10, right, 16);
 	const y = (by) => top + lane / 2 + lane * Math.max(0, LANES.findIndex((row) => row.of.includes(by)));
 
-	return s('svg', {class: 'timeline', viewBox: `0 0 ${width} ${height}`, role: 'img',
+	return h('svg', {class: 'timeline', viewBox: `0 0 ${width} ${height}`, role: 'img',
 		'aria-label': `Timeline of ${events.length} events over ${span((to - from) / 1000)}; they are listed below`},
 		LANES.map((row, i) => [
-			s('line', {class: 'grid', x1: left, x2: right, y1: top + lane / 2 + lane * i, y2: top + lane / 2 + lane * i}),
-			s('text', {class: 'tick', x: left - 10, y: top + lane / 2 + lane * i + 4, 'text-anchor': 'end'}, row.name),
+			h('line', {class: 'grid', x1: left, x2: right, y1: top + lane / 2 + lane * i, y2: top + lane / 2 + lane * i}),
+			h('text', {class: 'tick', x: left - 10, y: top + lane / 2 + lane * i + 4, 'text-anchor': 'end'}, row.name),
 		]),
 		at.map((x, i) => attemptMark(events[i], x, y)),
-		s('text', {class: 'tick', x: left + 10, y: height - 6}, clock(from)),
-		s('text', {class: 'tick', x: right, y: height - 6, 'text-anchor': 'end'}, clock(to)));
+		h('text', {class: 'tick', x: left + 10, y: height - 6}, clock(from)),
+		h('text', {class: 'tick', x: right, y: height - 6, 'text-anchor': 'end'}, `${clock(to)} ${zone(to)}`));
 }

@@ -1,10 +1,7 @@
 /* What an operation sent and received. The gateway masks both, and returns them only to operators. */
-import {h, replace, said, saidInParts, count} from './dom.js';
+import {h, focus, redraw} from './render.js';
+import {button, saidInLines, saidInParts, count} from './dom.js';
 import {get} from './api.js';
-
-function lines(text) {
-	return text.split(/\r?\n/).map((line, i) => [i ? '\n' : null, said(line.replaceAll('\t', '    '))]);
-}
 
 export function block(label, content) {
 	return h('pre', {class: 'code', tabindex: 0, role: 'group', 'aria-label': label}, content);
@@ -26,10 +23,10 @@ function contents(preview, label, firstLine, remark) {
 	].filter(Boolean);
 
 	return [
-		block(label, [h('b', null, saidInParts(firstLine)), preview.body ? ['\n\n', lines(preview.body)] : null]),
+		block(label, [h('b', null, saidInParts(firstLine)), preview.body ? ['\n\n', saidInLines(preview.body)] : null]),
 		notes.length ? h('p', {class: 'hint'}, notes.join(' ')) : null,
 		preview.headers.length ? h('details', {class: 'fold'}, h('summary', null, 'Headers'),
-			block(label + ' headers', lines(headers)), headersHint ? h('p', {class: 'hint'}, headersHint) : null) : null,
+			block(label + ' headers', saidInLines(headers)), headersHint ? h('p', {class: 'hint'}, headersHint) : null) : null,
 	];
 }
 
@@ -49,35 +46,17 @@ export function requestPreview(operation, context, heading = 'h3') {
 	return h('section', {class: 'contents'}, h(heading, null, 'What was sent'), requestContents(preview));
 }
 
-/*
- * Each read is audited, so it happens only on request, or at once under `openTitle`. `kept` is the caller's, and
- * keeps it shown across redraws.
- */
-export function storedResponse(operation, context, kept, heading = 'h3', openTitle = null) {
-	const version = `${openTitle} ${operation.state} ${operation.response?.digest ?? operation.upstream_status}`;
-
+/* Each read is audited, so it happens only on request, or once under `openTitle`. */
+export function storedResponse(operation, context, heading = 'h3', openTitle = null) {
 	if (!context.may('operate') || operation.erased || !(operation.response || operation.upstream_status))
 		return null;
-	if (kept.version === version)
-		return kept.element;
-	const alert = h('p', {class: 'alert', role: 'alert'});
-	const body = h('div', null, h('div', {class: 'buttons'}, h('button', {type: 'button', onclick: load}, 'Show response')),
-		h('p', {class: 'hint'}, 'The audit log records that you viewed it.'), alert);
+	const read = context.memory[`response ${operation.id} ${operation.state} ${operation.epoch} ${operation.response?.digest ?? operation.upstream_status}`] ??= {};
+	const load = () => get(`/api/operations/${operation.id}/response`).then((response) => { read.response = response; }, (problem) => { read.error = problem.message; });
 
-	async function load() {
-		try {
-			const response = await get(`/api/operations/${encodeURIComponent(operation.id)}/response`);
-
-			replace(body, responseContents(response));
-			if (!openTitle)
-				body.firstChild.focus();
-		} catch (problem) {
-			alert.textContent = problem.message;
-		}
-	}
 	if (openTitle)
-		load();
-	kept.version = version;
-	kept.element = h('section', {class: 'contents'}, h(heading, null, openTitle ?? (operation.response ? 'Stored response' : 'Last upstream response')), body);
-	return kept.element;
+		read.loading ??= load().then(redraw);
+	return h('section', {class: 'contents', 'data-response': operation.id}, h(heading, null, openTitle ?? (operation.response ? 'Stored response' : 'Last upstream response')),
+		read.response ? responseContents(read.response) : [
+			h('div', {class: 'buttons'}, button('Show response', () => load().then(() => focus(`[data-response="${operation.id}"] pre`)))),
+			h('p', {class: 'hint'}, 'The audit log records that you viewed it.'), h('p', {class: 'alert', role: 'alert'}, read.error)]);
 }

@@ -1,80 +1,33 @@
 /*
- * Building pages out of nodes.
+ * Small parts of pages.
  *
- * Nothing here takes markup: what is not a node becomes a text node. Texts that agents or services
- * wrote go through said(), which makes visible what cannot be seen or changes how its neighbours are
- * read.
+ * Texts that agents or services wrote go through said(), which makes visible what cannot be seen or
+ * changes how its neighbours are read.
  */
+import {h} from './render.js';
 
-const SVG = 'http://www.w3.org/2000/svg';
-
-function add(parent, children) {
-	for (const child of children.flat(Infinity)) {
-		if (child === null || child === undefined || child === false)
-			continue;
-		parent.append(child instanceof Node ? child : document.createTextNode(String(child)));
-	}
-	return parent;
-}
-
-function set(element, attributes) {
-	for (const [name, value] of Object.entries(attributes ?? {})) {
-		if (value === null || value === undefined || value === false)
-			continue;
-		if (name.startsWith('on'))
-			element.addEventListener(name.slice(2), value);
-		else
-			element.setAttribute(name, value === true ? '' : String(value));
-	}
-	return element;
-}
-
-/* h('p', {class: 'note'}, 'text', node, …) */
-export function h(name, attributes, ...children) {
-	return add(set(document.createElement(name), attributes), children);
-}
-
-export function s(name, attributes, ...children) {
-	return add(set(document.createElementNS(SVG, name), attributes), children);
-}
-
-export function replace(parent, ...children) {
-	parent.replaceChildren();
-	return add(parent, children);
-}
-
-const UNSEEN = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Co}\p{Cn}\p{Default_Ignorable_Code_Point}]|(?! )\p{Zs}/gu;
+const UNSEEN = /([\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Co}\p{Cn}\p{Default_Ignorable_Code_Point}]|(?! )\p{Zs})/u;
 
 function code(character) {
 	return 'U+' + character.codePointAt(0).toString(16).toUpperCase().padStart(4, '0');
 }
 
 /* A text of somebody else's, isolated from what stands around it. */
-export function said(text, className) {
-	const whole = h('bdi', {class: className});
-	const string = String(text ?? '');
-	let from = 0;
-
-	for (const found of string.matchAll(UNSEEN)) {
-		whole.append(string.slice(from, found.index));
-		whole.append(h('span', {class: 'unseen', title: 'invisible character'},
-			code(found[0])));
-		from = found.index + found[0].length;
-	}
-	whole.append(string.slice(from));
-	return whole;
+export function said(text, className, show = (part) => part) {
+	return h('bdi', {class: className}, String(text ?? '').split(UNSEEN)
+		.map((part, i) => (i % 2 ? h('span', {class: 'unseen', title: 'invisible character'}, code(part)) : show(part))));
 }
+
+/* The same for a text that may have several lines, such as a reason. */
+export const saidInLines = (text) => String(text ?? '').split(/\r?\n/).map((line, i) => [i ? h('br') : null, said(line.replaceAll('\t', '    '))]);
 
 const PART = /[^/=&,@ ]+[/=&,@ ]*|[/=&,@ ]+[^/=&,@ ]*[/=&,@ ]*/gu, WORD = /[^-_.:+]{1,32}[-_.:+]{0,4}|[-_.:+]{1,32}/gu, PART_MAX = 24;
 
 /* The same for a key or path, whose line may break after a separator, but not inside a word of usual length. */
 export function saidInParts(text) {
-	const whole = said(text);
 	const parts = (string) => (string.match(PART) ?? []).flatMap((part) => (part.length > PART_MAX ? part.match(WORD) : part));
 
-	for (const node of [...whole.childNodes].filter((child) => child instanceof Text))
-		node.replaceWith(...parts(node.data).flatMap((part, i) => (i ? [h('wbr'), part] : part)));
-	return whole;
+	return said(text, null, (string) => parts(string).map((part, i) => [i ? h('wbr') : null, part]));
 }
 
 /* SHA-256 of nothing: the account of all who show no credential. */
@@ -213,18 +166,12 @@ export function when(time) {
 		return h('span', {class: 'quiet'}, '–');
 	if (Date.parse(time) - Date.now() > NEVER_S * 1000)
 		return 'never';
-	return h('time', {class: 'relative', datetime: time, title: time}, ago(time));
+	return h('time', {datetime: time, title: moment(time)}, ago(time));
 }
 
-/* Brings every when() on the page up to date. */
-export function updateTimes() {
-	for (const element of document.querySelectorAll('time.relative')) {
-		const text = ago(element.dateTime);
+const ZONE = new Intl.DateTimeFormat('en-US', {timeZoneName: 'short'});
 
-		if (text !== element.textContent)
-			element.textContent = text;
-	}
-}
+export const zone = (time = Date.now()) => ZONE.formatToParts(new Date(time)).find(({type}) => type === 'timeZoneName').value;
 
 export function clock(time) {
 	const date = new Date(time);
@@ -237,7 +184,7 @@ export function moment(time) {
 	const date = new Date(time);
 	const two = (n) => String(n).padStart(2, '0');
 
-	return `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())} ${clock(time)}`;
+	return `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())} ${clock(time)} ${zone(time)}`;
 }
 
 export function count(n, one, many) {
@@ -295,15 +242,9 @@ export function emptyPlace(title, text) {
 	return h('div', {class: 'empty'}, h('p', {class: 'empty-title'}, title), h('p', null, text));
 }
 
-let fields = 0;
+export const button = (label, onclick, style) => h('button', {type: 'button', class: style, onclick}, label);
 
-/* A labelled control; `control` gets the id. */
+/* The hint is inside the label, so that a screen reader reads it with the control. */
 export function field(label, control, hint) {
-	const id = 'field-' + ++fields;
-
-	control.id = id;
-	if (hint)
-		control.setAttribute('aria-describedby', id + '-hint');
-	return h('div', {class: 'field'}, h('label', {for: id}, label), control,
-		hint && h('p', {class: 'hint', id: id + '-hint'}, hint));
+	return h('label', {class: 'field'}, h('span', {class: 'label'}, label), control, hint && h('span', {class: 'hint'}, hint));
 }

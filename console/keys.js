@@ -1,5 +1,6 @@
 /* What identifies a write to an operator, and why its retries were refused. */
-import {h, said, saidInParts, when, badge} from './dom.js';
+import {h} from './render.js';
+import {said, saidInParts, when, badge} from './dom.js';
 
 const ARGUMENTS_SHOWN = 100;
 const REFUSALS = {
@@ -46,7 +47,7 @@ export function keyAfter(heading, operation) {
 }
 
 export function keyCell(operation, others = [operation.token, ...operation.otherKeys ?? []]) {
-	const key = businessKey(operation), tokens = others.filter((token) => isClientKey(token) && token !== key?.title);
+	const key = businessKey(operation), tokens = others.filter((token) => isClientKey(token) && token !== key?.attributes.title);
 
 	return h('td', null, key, tokens.map((token) => h('code', {class: key ? 'cut quiet' : 'cut', title: 'Idempotency key ' + token}, said(token))),
 		key || tokens.length ? null : h('span', {class: 'quiet'}, '–'));

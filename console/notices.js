@@ -1,16 +1,12 @@
 /* The overview's notices of trouble that lasts until an operator acts. */
-import {h, said, moment} from './dom.js';
+import {h} from './render.js';
+import {count, said, moment} from './dom.js';
 import {get} from './api.js';
-import {capNotices} from './caps.js';
-import {TO_RESOLVE, fetchPage} from './list.js';
 
-const WRITES_COUNTED = 50; /* an exact count would read the whole list at each refresh */
+export async function fetchTrouble() {
+	const [restore, {paused}, warnings] = await Promise.all(['restore', 'pauses', 'warnings'].map((name) => get('/api/' + name, true)));
 
-/* During a cluster's upgrade, the request may reach a gateway that has no such endpoint. */
-export async function refusedReloads() {
-	const warnings = await get('/api/warnings', true).catch((problem) => (problem.status === 404 ? {} : Promise.reject(problem)));
-
-	return warnings.refused_reloads ?? [];
+	return {isRestored: restore.held, paused, reloads: warnings.refused_reloads ?? []};
 }
 
 const withCode = (text) => text.split('`').map((part, i) => (i % 2 ? h('code', null, said(part)) : part && said(part)));
@@ -21,13 +17,15 @@ function reloadNotice({at, file, reason}) {
 		reason ? h('ul', null, h('li', null, h('code', null, said(file)), ': ', withCode(reason))) : null);
 }
 
-function writesNotice({items: {length: n}, next}) {
-	return n ? h('p', {class: 'notice'}, h('b', null, `${next ? 'At least ' : ''}${n} ${n === 1 ? 'write needs' : 'writes need'} an operator`),
-		', and may never end otherwise. ', h('a', {href: '#/unknown'}, 'Show what to do')) : null;
+function pauseNotice(pause) {
+	return h('p', {class: 'notice'}, 'Writes to ', h('code', null, pause.upstream), ' have been paused since ', moment(pause.since),
+		`, because it stopped giving definite answers. Its health check is ${pause.health}. Affected writes are not sent, and are safe to retry. The pause ends by itself.`);
 }
 
-export async function troubleNotices() {
-	const [reloads, writes, caps] = await Promise.all([refusedReloads(), fetchPage('/api/operations', 'operations', TO_RESOLVE, WRITES_COUNTED, true), capNotices()]);
-
-	return [...reloads.map(reloadNotice), writesNotice(writes), caps];
+export function troubleNotices({isRestored, paused, reloads}, {unknown, stalled}) {
+	return [isRestored ? h('p', {class: 'notice'}, 'New writes are paused after a restore, because writes made since the backup would execute again. ',
+		'An operator must reconcile them, then run ', h('code', null, 'counterfoil restore --acknowledge'), '.') : null,
+	paused.map(pauseNotice), reloads.map(reloadNotice),
+	unknown + stalled ? h('p', {class: 'notice'}, h('b', null, count(unknown + stalled, 'write needs', 'writes need'), ' an operator'),
+		', and may never end otherwise. ', h('a', {href: '#/unknown'}, 'Show what to do')) : null];
 }

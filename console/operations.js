@@ -1,16 +1,17 @@
 /*
  * The table of operations, and the page of one with its whole history.
  */
-import {h, replace, said, saidInParts, when, moment, state, stateName, badge, count, facts, fingerprint, who, operationLink, runLink, field} from './dom.js';
-import {get, query} from './api.js';
+import {h} from './render.js';
+import {said, saidInLines, saidInParts, when, moment, state, stateName, badge, count, facts, fingerprint, who, operationLink, runLink} from './dom.js';
+import {getOperation, query} from './api.js';
 import {earlierUnknown} from './approvals.js';
 import {requestPreview, storedResponse} from './contents.js';
 import {timeline, groupOf, outcomeName, withFailure} from './charts.js';
+import {decisions} from './decisions.js';
 import {heldCard} from './held.js';
 import {businessKey, isClientKey, keyAfter, keyCell, refusalMark, refusalNotice} from './keys.js';
 import {table} from './list.js';
 import {otherKeys, proofButton} from './proof.js';
-import {responseCheck} from './response_check.js';
 
 const PERMANENT_MS = 900 * 365 * 86400 * 1000;
 const STORED_ATTEMPTS = 64, DUPLICATE_STEPS = 8;
@@ -54,6 +55,8 @@ export function summaryFields({summary, request_preview: preview}) {
 export function stateOf(operation) {
 	if (operation.tool_error)
 		return badge('Tool error', 'warn');
+	if (operation.approval?.state === 'expired')
+		return badge('Expired', 'still');
 	return operation.state === 'queued' && operation.dispatched === false ? badge('Not sent', 'still') : state(operation.state);
 }
 
@@ -111,7 +114,7 @@ function retries(operation) {
 const isOneOfSeveral = ({state: name, forwarded}) => name === 'completed' && forwarded > 1;
 
 export function operationRows(list) {
-	return list.map((operation) => h('tr', null,
+	return list.map((operation) => h('tr', {key: operation.id},
 		requestCell(operation), keyCell(operation),
 		h('td', null, operation.state ? stateOf(operation) : null, operation.purged ? [' ', badge('purged', 'still')] : null, duplicateMark(operation)),
 		h('td', null, operation.forwarded ?? '–', isOneOfSeveral(operation) ? h('div', {class: 'quiet'}, 'recorded as made once') : null),
@@ -141,7 +144,7 @@ export function attemptTable(list) {
 
 function whoAsked(attempt) {
 	const client = attempt.problem === 'other-caller' ? 'another caller' : 'the client';
-	const name = attempt.agent || (attempt.by === 'caller' ? client : `the ${attempt.by}`);
+	const name = attempt.agent || (attempt.by !== 'caller' && attempt.credential) || (attempt.by === 'caller' ? client : `the ${attempt.by}`);
 
 	return [said(name), attempt.task ? [' (task ', said(attempt.task), attempt.step ? [', step ', said(attempt.step)] : null, ')'] : null];
 }
@@ -171,8 +174,8 @@ export function sentence(operation) {
 function eventName(attempt) {
 	if (attempt.by === 'operator')
 		return 'decision';
-	if (attempt.refused)
-		return 'refused';
+	if (attempt.verdict || attempt.refused)
+		return attempt.verdict ?? 'refused';
 	return attempt.by === 'reconciler' && ['created', 'failed'].includes(attempt.outcome) && !attempt.handling ? 'found' : outcomeName(attempt);
 }
 
@@ -181,7 +184,7 @@ function attemptRow(attempt) {
 		h('div', null, h('p', {class: 'event-head'}, h('b', null, eventName(attempt)), ' – ', whoAsked(attempt),
 			attempt.handling ? [' ', badge(...HANDLINGS[attempt.refused ? 'blocked' : attempt.handling])] : null,
 			attempt.delivered === false ? [' ', badge('response not delivered', 'warn')] : null),
-		attempt.note ? h('p', null, said(attempt.note)) : null,
+		attempt.note ? h('p', null, saidInLines(attempt.note)) : null,
 		h('p', {class: 'quiet'}, h('time', {datetime: attempt.at}, moment(attempt.at)), attempt.request_id ? [' · request ', said(attempt.request_id)] : null,
 			attempt.trace_id ? [' · trace ', said(attempt.trace_id)] : null,
 			attempt.run ? [' · ', said(attempt.client), ' ', runLink(attempt.run)] : null)));
@@ -258,7 +261,8 @@ export function allFacts(operation) {
 		['Resource', operation.resource ? said(operation.resource) : null],
 		['Upstream key', operation.downstream_key ? h('code', null, said(operation.downstream_key)) : null],
 		['Marker', operation.marker ? h('code', null, said(operation.marker.description)) : null],
-		['Reason', operation.reason ? said(operation.reason) : null],
+		['Reason', operation.reason ? saidInLines(operation.reason) : null],
+		['Approved by', operation.approval?.approved_by?.length ? operation.approval.answers.filter(({verdict}) => verdict === 'approved').map(({agent, by}) => h('div', null, who(agent || by))) : null],
 		['Decided by', operation.decided_by ? said(operation.decided_by) : null],
 		['Next attempt', operation.due ? when(operation.due) : null],
 		...ruleFacts(operation.rules),
@@ -268,42 +272,6 @@ export function allFacts(operation) {
 		['Retention ends', hasEnded(operation) ? when(operation.expires) : null],
 		['Fingerprint', [fingerprint(operation.fingerprint), ' ', h('a', {href: query('#/operations', {search: operation.id})}, 'Find identical requests')]],
 	]);
-}
-
-/* With `epoch`, the gateway does not replace a response that another operator has just supplied. */
-export function responseInput(label, epoch) {
-	const input = h('textarea', {rows: 4, name: 'response', required: true, spellcheck: 'false'});
-
-	return {
-		input,
-		element: field(label, input, 'What the upstream would have returned: a JSON body, an HTTP response as curl -i prints it, or an MCP tool result.'),
-		values: () => ({happened: true, response: input.value, epoch}),
-	};
-}
-
-function referenceInput() {
-	const input = h('input', {name: 'reference', required: true, autocomplete: 'off', spellcheck: 'false'});
-
-	return {element: field('Upstream resource ID', input), values: () => ({reference: input.value.trim()})};
-}
-
-/* `extra` is one of the inputs above, if the decision takes one. */
-function decisionForm(operation, verb, label, danger, done, extra) {
-	const why = h('input', {name: 'why', required: true, pattern: '.*\\S.*', maxlength: 2000, autocomplete: 'off'});
-	const alert = h('p', {class: 'alert', role: 'alert'}), check = responseCheck();
-
-	return h('form', {class: 'answer-form', onsubmit: async (event) => {
-		event.preventDefault();
-		try {
-			replace(alert);
-			if (!await check.send(`/api/operations/${encodeURIComponent(operation.id)}/${verb}`, {why: why.value.trim(), ...extra?.values()}))
-				return;
-			event.target.dataset.sent = '';
-			done();
-		} catch (problem) {
-			alert.textContent = problem.message;
-		}
-	}}, extra?.element ?? null, field('Reason', why, danger), check.element, alert, h('div', {class: 'buttons'}, h('button', {type: 'submit', class: 'danger'}, label)));
 }
 
 export function isResolvableJob(operation) {
@@ -329,110 +297,53 @@ function pendingNotice(operation, context) {
 	return link ? h('p', {class: 'hint'}, link) : sendingNotice(operation);
 }
 
-function freeKey(operation, context, done) {
-	const warning = operation.state === 'completed' ?
-		'This write has already executed, and freeing its key does not undo it. The next request with this key is sent, and that may be a mere retry, so the write can happen twice. Free the key only if the write was undone, or a second one is wanted.' :
-		'This write did not execute, and its key now stops its retries. Once the key is free, the next request with it counts as a new write, and can be sent.';
-
-	return operation.can_free_key && context.may('operate') ? h('details', {class: 'fold'}, h('summary', null, 'Free the business key…'),
-		decisionForm(operation, 'repeat', 'Free the key', 'The change is audited and cannot be undone. It sends nothing by itself.', done,
-			{element: h('p', {class: 'consequence'}, warning), values: () => ({free_key: true})})) : null;
+export function lockNotice({id, rules}, context) {
+	return rules?.lock?.holds && rules.lock.waiting ? h('p', {class: 'notice'}, count(rules.lock.waiting, 'other write waits', 'other writes wait'), ' for this write’s lock. ',
+		context.may('operate') && context.name !== 'operations' ? h('a', {href: `#/operations/${id}?form=release`}, 'Force-release the lock…') : null) : null;
 }
 
-function decisions(operation, context, done) {
-	const made = [];
-
-	if (!context.may('operate'))
-		return null;
-	if (operation.remedies?.includes('send'))
-		made.push(h('details', {class: 'fold'}, h('summary', null, 'Send…'),
-			decisionForm(operation, 'send', 'Send now', 'The stored request is sent, even if later writes have changed the same resource.', done)));
-	if (operation.state === 'queued' || operation.state === 'awaiting_approval')
-		made.push(h('details', {class: 'fold'}, h('summary', null, 'Cancel…'),
-			decisionForm(operation, 'cancel', 'Cancel operation', 'The request will never be sent.', done)));
-	else if (operation.finish_by)
-		made.push(h('details', {class: 'fold'}, h('summary', null, 'Stop finishing…'),
-			decisionForm(operation, 'cancel', 'Stop finishing', 'The gateway will not send this write again. An earlier attempt may have executed.', done)));
-	if (operation.remedies?.includes('dismiss'))
-		made.push(h('details', {class: 'fold'}, h('summary', null, 'Dismiss…'),
-			decisionForm(operation, 'dismiss', 'Dismiss', 'The write leaves the list for operators. Nothing is sent.', done)));
-	if (operation.rules?.lock?.holds)
-		made.push(h('details', {class: 'fold'}, h('summary', null, 'Force-release lock…'),
-			decisionForm(operation, 'release', 'Release lock', 'Other operations can then change the resource while this write may still take effect. The release is audited.', done)));
-	if (operation.state === 'completed' && !operation.reference && !operation.response)
-		made.push(h('details', {class: 'fold', open: Boolean(operation.reference_warning)}, h('summary', null, 'Add reference…'),
-			decisionForm(operation, 'reference', 'Add reference', 'The change is audited and cannot be undone.', done, referenceInput())));
-	if (operation.state === 'completed' && !operation.response?.kept && !operation.erased)
-		made.push(h('details', {class: 'fold'}, h('summary', null, 'Add response…'),
-			decisionForm(operation, 'resolve', 'Add response', 'Retries get this response instead of 410. The change is audited.', done, responseInput('Response to replay', operation.epoch))));
-	if (operation.response?.supplied && !operation.erased)
-		made.push(h('details', {class: 'fold'}, h('summary', null, 'Replace response…'),
-			decisionForm(operation, 'resolve', 'Replace response', 'Later retries get the new response. A client that has the old one is not told. The change is audited.', done, responseInput('New response'))));
-	if (operation.can_free_key && !operation.refused) /* otherwise it follows the refusals */
-		made.push(freeKey(operation, context, done));
-	return made.length ? h('div', {class: 'decisions'}, made) : null;
+function notices(found, context) {
+	return [duplicateNotice(found), pendingNotice(found, context), lockNotice(found, context),
+		found.erased ? h('p', {class: 'notice'}, 'An operator erased this write’s request, response and searchable values. A retry that would have been replayed gets 410.') : null,
+		found.rules?.unique?.freed ? h('p', {class: 'notice', role: 'status'}, 'Its business key was freed ', when(found.rules.unique.freed), ', so this write no longer stops a request with that key.') : null,
+		found.state === 'unknown' ? h('p', {class: 'notice'}, 'The outcome of this write is unknown. ', blocking(found), context.may('operate') ? h('a', {href: '#/unknown/' + found.id}, 'Record the outcome') : null) : null,
+		found.state === 'awaiting_approval' ? h('p', {class: 'notice'}, 'This operation needs approval. ', h('a', {href: '#/approvals/' + found.id}, 'Review the request')) : null,
+		earlierUnknown(found), found.state === 'completed' && found.reference_warning ? h('p', {class: 'notice'}, found.reference_warning) : null, refusalNotice(found)];
 }
 
-/* Redraws `body`, but keeps each open form with what was typed in it, if it is still offered. */
-function keepingForms(body, draw) {
-	const folds = () => [...body.querySelectorAll('details:has(> form)')], label = (fold) => fold.firstChild.textContent;
-	const open = folds().filter((fold) => fold.open && !fold.querySelector('form[data-sent]'));
+/* An approver's answer is stored with the approval, and goes before the first attempt that is later. */
+function eventsOf(found) {
+	const events = found.attempts.map((attempt) => withFailure(attempt, found));
 
-	draw();
-	for (const fold of open)
-		folds().find((other) => label(other) === label(fold))?.replaceWith(fold);
+	for (const {at, verdict, agent, by, why} of found.approval?.answers ?? []) {
+		const later = events.findIndex((event, i) => i && !event.verdict && event.at >= at);
+
+		events.splice(later < 0 ? events.length : later, 0, {at, verdict, outcome: verdict, by: 'approver', agent: agent || by, note: why});
+	}
+	return events;
 }
 
 export const operation = {
 	title: 'Operations',
-	show(root, context) {
-		const alert = h('p', {class: 'alert', role: 'alert'});
-		const body = h('div');
-		const response = {};
-		const proof = context.may('audit') ? proofButton(() => [context.id]) : null;
-		let drawn = '';
+	async load(context, isRefresh) {
+		const found = await getOperation(context.id, isRefresh);
 
-		replace(root, h('p', {class: 'crumb'}, h('a', {href: '#/operations'}, 'Operations')), alert, body);
+		return {...found, otherKeys: context.may('audit') ? await otherKeys(found, isRefresh).catch(() => []) : []};
+	},
+	head: () => h('p', {class: 'crumb'}, h('a', {href: '#/operations'}, 'Operations')),
+	missing: (context) => ['This operation does not exist or has been purged. ', context.may('audit') ? h('a', {href: query('#/operations', {search: context.id})}, 'Search the audit log') : null],
+	view(found, context) {
+		const events = eventsOf(found), hidden = Number(found.attempt_count) - found.attempts.length;
+		const held = heldCard(found, context), [remedies, otherDecisions] = decisions(found, context);
 
-		function draw(found) {
-			const events = (found.attempts ?? []).map((attempt) => withFailure(attempt, found));
-			const hidden = Number(found.attempt_count) - events.length;
-			const held = heldCard(found, context, response);
-
-			replace(body, h('div', {class: 'title-line'}, h('h1', {class: 'id-title'}, found.id), stateOf(found), found.erased ? badge('Erased', 'still') : null),
-				found.summary?.text || found.action ? h('p', {class: 'summary'}, keyedTitle(found)) : null, summaryFields(found), sentence(found), duplicateNotice(found), pendingNotice(found, context),
-				found.erased ? h('p', {class: 'notice'}, 'An operator erased this write’s request, response and searchable values. A retry that would have been replayed gets 410.') : null,
-				refusalNotice(found), found.refused ? freeKey(found, context, () => refresh(false)) : null,
-				found.rules?.unique?.freed ? h('p', {class: 'notice', role: 'status'}, 'Its business key was freed ', when(found.rules.unique.freed), ', so this write no longer stops a request with that key.') : null,
-				found.state === 'unknown' ? h('p', {class: 'notice'}, 'The outcome of this write is unknown. ', blocking(found), context.may('operate') ? h('a', {href: '#/unknown/' + found.id}, 'Record the outcome') : null) : null,
-				found.state === 'awaiting_approval' ? h('p', {class: 'notice'}, 'This operation needs approval. ', h('a', {href: '#/approvals/' + found.id}, 'Review the request')) : null,
-				earlierUnknown(found),
-				found.state === 'completed' && found.reference_warning ? h('p', {class: 'notice'}, found.reference_warning) : null,
-				held, events.length ? h('section', {class: 'panel life', 'aria-label': 'Timeline'}, timeline(found, events)) : null,
-				requestPreview(found, context, 'h2'), held ? null : storedResponse(found, context, response, 'h2'),
-				h('div', {class: 'columns'},
-					h('section', {'aria-labelledby': 'what-title'}, h('h2', {id: 'what-title'}, 'Details'), allFacts(found), decisions(found, context, () => refresh(false)), proof),
-					h('section', {'aria-labelledby': 'life-title'}, h('h2', {id: 'life-title'}, 'Attempts and events'),
-						hidden > 0 ? h('p', {class: 'quiet'}, `${count(hidden, 'attempt')} between the first and the newest ${hidden === 1 ? 'is' : 'are'} no longer stored.`) : null,
-						h('ol', {class: 'events'}, events.map(attemptRow)))));
-		}
-
-		async function refresh(isRefresh = true) {
-			try {
-				const found = await get('/api/operations/' + encodeURIComponent(context.id), isRefresh);
-				found.otherKeys = context.may('audit') ? await otherKeys(found, isRefresh).catch(() => []) : [];
-				const now = JSON.stringify(found);
-				if (now !== drawn && !(isRefresh && body.querySelector('form:focus-within, details[open]:focus-within form'))) {
-					keepingForms(body, () => draw(found));
-					drawn = now;
-				}
-				alert.textContent = '';
-			} catch (problem) {
-				replace(alert, problem.status !== 404 ? problem.message : ['This operation does not exist or has been purged. ',
-					context.may('audit') ? h('a', {href: query('#/operations', {search: context.id})}, 'Search the audit log') : null]);
-			}
-		}
-		refresh(false);
-		return {refresh};
+		return [h('div', {class: 'title-line'}, h('h1', {class: 'id-title'}, found.id), stateOf(found), found.erased ? badge('Erased', 'still') : null),
+			found.summary?.text || found.action ? h('p', {class: 'summary'}, keyedTitle(found)) : null, summaryFields(found), sentence(found), notices(found, context), remedies,
+			held, events.length ? h('section', {class: 'panel life', 'aria-label': 'Timeline'}, timeline(found, events)) : null,
+			requestPreview(found, context, 'h2'), held ? null : storedResponse(found, context, 'h2'),
+			h('div', {class: 'columns'},
+				h('section', {'aria-labelledby': 'what-title'}, h('h2', {id: 'what-title'}, 'Details'), allFacts(found), otherDecisions, context.may('audit') && proofButton([found.id], context)),
+				h('section', {'aria-labelledby': 'life-title'}, h('h2', {id: 'life-title'}, 'Attempts and events'),
+					hidden > 0 ? h('p', {class: 'quiet'}, `${count(hidden, 'attempt')} between the first and the newest ${hidden === 1 ? 'is' : 'are'} no longer stored.`) : null,
+					h('ol', {class: 'events'}, events.map(attemptRow))))];
 	},
 };

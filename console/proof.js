@@ -1,6 +1,6 @@
 /* What the audit log adds to an operation: the other keys used for it, and evidence to download. */
-import {h, replace} from './dom.js';
-import {get} from './api.js';
+import {h, redraw} from './render.js';
+import {get, getOperation, orNull} from './api.js';
 import {isClientKey} from './keys.js';
 import {fetchPage} from './list.js';
 
@@ -24,10 +24,7 @@ function isLogged(operation, entries) {
 }
 
 async function entriesOf(id, onWait) {
-	const operation = await get('/api/operations/' + id).catch((problem) => {
-		if (problem.status !== 404)
-			throw problem;
-	});
+	const operation = await orNull(getOperation(id, false));
 
 	for (let poll = 0; poll < POLLS_MAX; poll++) {
 		const {items, next} = await fetchPage('/api/audit', 'entries', {operation: id, evidence: true}, ENTRIES_MAX, false);
@@ -43,32 +40,37 @@ async function entriesOf(id, onWait) {
 }
 
 function save(name, text) {
-	const link = h('a', {href: URL.createObjectURL(new Blob([text], {type: 'application/json'})), download: name});
+	const link = Object.assign(document.createElement('a'), {href: URL.createObjectURL(new Blob([text], {type: 'application/json'})), download: name});
 
 	link.click();
 	URL.revokeObjectURL(link.href);
 }
 
-/* `ids` returns the operations that the proof is to cover. */
-export function proofButton(ids) {
-	const status = h('p', {class: 'hint', role: 'status'});
-	const button = h('button', {type: 'button', onclick: download}, 'Download proof');
+/* `ids` are the operations that the proof is to cover. */
+export function proofButton(ids, context) {
+	const proof = context.memory.proof ??= {};
+
+	function wait() {
+		proof.status = 'Waiting for the audit log’s next checkpoint…';
+		redraw();
+	}
 
 	async function download() {
-		const wanted = ids(), name = `${wanted[0]}-proof.json`, entries = [];
+		const name = `${ids[0]}-proof.json`, entries = [];
 
-		button.disabled = true;
+		proof.isBusy = true;
 		try {
-			for (const id of wanted)
-				entries.push(...await entriesOf(id, () => replace(status, 'Waiting for the audit log’s next checkpoint…')));
+			for (const id of ids)
+				entries.push(...await entriesOf(id, wait));
 			const {checkpoint} = await get('/api/audit/status');
 
 			save(name, JSON.stringify({counterfoil_evidence: entries.sort((a, b) => a.seq - b.seq).map((entry) => entry.evidence)}, null, 1));
-			replace(status, 'Check it offline with ', h('code', null, `counterfoil audit verify --proof ${name} --vkey ${checkpoint.vkey}`));
+			proof.status = ['Check it offline with ', h('code', null, `counterfoil audit verify --proof ${name} --vkey ${checkpoint.vkey}`)];
 		} catch (problem) {
-			replace(status, problem.message);
+			proof.status = problem.message;
 		}
-		button.disabled = false;
+		proof.isBusy = false;
 	}
-	return h('div', {class: 'proof'}, h('div', {class: 'buttons'}, button), status);
+	return h('div', {class: 'proof'}, h('div', {class: 'buttons'}, h('button', {type: 'button', disabled: proof.isBusy, onclick: download}, 'Download proof')),
+		h('p', {class: 'hint', role: 'status'}, proof.status));
 }

@@ -1,32 +1,30 @@
-/* Shows the gateway's warnings about a supplied response, and has the operator confirm them. */
-import {h, replace, said} from './dom.js';
+/* A response that an operator supplies: its field, and the gateway's warnings, which the operator must confirm. */
+import {h} from './render.js';
+import {field, said} from './dom.js';
 import {post} from './api.js';
+import {bound, checkbox} from './form.js';
 
-/**
- * send() posts a decision, or returns null after showing warnings. A tick counts only for the response that was warned of.
- * @param {string | null} [known] a difference that a search has reported
- * @returns {{element: HTMLElement, send: (path: string, body: {response?: string}) => Promise<object | null>}}
- */
-export function responseCheck(known) {
-	const element = h('div', {role: 'alert'}), tick = h('input', {type: 'checkbox', name: 'confirm'});
-	let warnedOf;
+export const responseField = (form, label, disabled) =>
+	field(label, h('textarea', {...bound(form, 'response'), rows: 4, required: true, spellcheck: 'false', disabled}),
+		'What the upstream would have returned: a JSON body, an HTTP response as curl -i prints it, or an MCP tool result.');
 
-	async function send(path, body) {
-		if (body.response === undefined)
-			return post(path, body);
-		if (tick.checked && warnedOf === body.response)
-			return post(path, {...body, confirm: true});
-		replace(element);
-		tick.checked = false;
-		const {difference, shape} = await post(path, {...body, dry_run: true});
-		const warnings = [known ?? difference, shape].filter(Boolean);
+/* Resolves an operation, or returns null if there is a warning first. `known` is a difference that a search has reported. */
+export async function resolveChecked(id, {local}, body, known) {
+	const path = `/api/operations/${id}/resolve`;
 
-		if (!warnings.length)
-			return post(path, body);
-		warnedOf = body.response;
-		replace(element, h('p', {class: 'notice'}, 'Nothing was recorded yet. ', said(warnings.join(' '))),
-			h('label', {class: 'check'}, tick, 'Use it anyway. The client’s retry gets it as it is.'));
-		return null;
-	}
-	return {element, send};
+	if (body.response === undefined)
+		return post(path, body);
+	if (local.warning?.isConfirmed && local.warning.response === body.response)
+		return post(path, {...body, confirm: true});
+	const {difference, shape} = await post(path, {...body, dry_run: true});
+	const text = [known ?? difference, shape].filter(Boolean).join(' ');
+
+	local.warning = text ? {text, response: body.response} : null;
+	return text ? null : post(path, body);
+}
+
+/* It is shown, and its tick counts, only for the response that was warned of. */
+export function responseWarning({local: {warning}}, response) {
+	return warning && warning.response === response ? [h('p', {class: 'notice', role: 'alert'}, 'Nothing was recorded yet. ', said(warning.text)),
+		checkbox('confirm', 'Use it anyway. The client’s retry gets it as it is.', warning.isConfirmed, (isOn) => { warning.isConfirmed = isOn; })] : null;
 }

@@ -1,7 +1,8 @@
 /*
  * What still needs attention in a run: the lines that `counterfoil run` prints below its summary.
  */
-import {h, said, operationLink} from './dom.js';
+import {h} from './render.js';
+import {said, operationLink} from './dom.js';
 import {table} from './list.js';
 
 /* A user with an API key is not told the data directory. */
@@ -20,12 +21,15 @@ function nextStep(text) {
 function itemRow(item) {
 	const request = `${item.method ? item.method + ' ' : ''}${item.host || 'Other writes'}${item.path ?? ''}`;
 
-	return h('tr', null, h('td', {class: 'what'}, h('code', null, said(request))), h('td', {class: 'what'}, said(item.text)),
+	return h('tr', null, h('td', {class: 'what'}, h('code', null, said(request)),
+		item.business_key ? h('div', {class: 'key'}, said([item.business_key].flat().join(', '))) : null), h('td', {class: 'what'}, said(item.text)),
 		h('td', {class: 'what'}, nextStep(item.next)), h('td', null, item.operation ? operationLink(item.operation) : null));
 }
 
-export function runReport(attention) {
-	return attention && h('section', {class: 'run-report', 'aria-labelledby': 'attention-title'}, h('h2', {id: 'attention-title'}, 'Needs attention in this run'),
-		table('Needs attention', ['Request', 'What happened', 'Next step', 'Operation'], attention.items.map(itemRow)),
-		Number(attention.omitted) ? h('p', {class: 'hint'}, `And ${attention.omitted} more.`) : null);
+const itemTable = (label, items) => table(label, ['Request', 'What happened', 'Next step', 'Operation'], items.map(itemRow));
+
+export function runReport({attention, notes}) {
+	return [attention && h('section', {class: 'run-report', 'aria-labelledby': 'attention-title'}, h('h2', {id: 'attention-title'}, 'Needs attention in this run'),
+		itemTable('Needs attention', attention.items), Number(attention.omitted) ? h('p', {class: 'hint'}, `And ${attention.omitted} more.`) : null),
+	notes?.length ? [h('h2', null, 'Notes'), itemTable('Notes', notes)] : null];
 }

@@ -1,10 +1,11 @@
 /* The list of runs, and the page of one: its counts, what needs attention, and its writes in order. */
-import {h, replace, said, who, when, clock, badge, count, emptyPlace, runLink} from './dom.js';
-import {get, query} from './api.js';
+import {h} from './render.js';
+import {said, who, when, clock, zone, badge, count, emptyPlace, runLink} from './dom.js';
+import {Problem, get, getOperation, orNull, query} from './api.js';
 import {outcomeName, withFailure} from './charts.js';
 import {heldCard, isAllowed, isPossibleRepeat} from './held.js';
 import {keyCell, refusalAt} from './keys.js';
-import {fetchPage, formatted, pager, refresher, table} from './list.js';
+import {fetchPage, formatted, pager, table} from './list.js';
 import {duplicateMark, requestCell, stateOf, taskLink} from './operations.js';
 import {runReport} from './run_report.js';
 
@@ -19,7 +20,7 @@ const runPath = (run) => '#/runs/' + encodeURIComponent(run.record ?? run.id);
 const attentionBadge = (run) => (run.attention ? badge('needs attention', 'warn') : null);
 
 function runRow(run) {
-	return h('tr', null, h('td', null, h('a', {class: 'id', href: runPath(run)}, said(run.id))),
+	return h('tr', {key: run.record ?? run.id}, h('td', null, h('a', {class: 'id', href: runPath(run)}, said(run.id))),
 		h('td', {class: 'name'}, said(run.client), ' ', said(run.client_version, 'quiet'), run.task ? h('div', {class: 'quiet'}, 'task ', taskLink(run.task)) : null),
 		h('td', null, h('div', null, totals(run.counts)), attentionBadge(run)),
 		h('td', {class: 'name'}, run.server ? said(run.server) : h('span', {class: 'quiet'}, 'own tools')), h('td', null, who(run.account)),
@@ -28,21 +29,10 @@ function runRow(run) {
 
 export const runs = {
 	title: 'Runs',
-	show(root, context) {
-		const values = {cursor: context.search.get('cursor')};
-		const alert = h('p', {class: 'alert', role: 'alert'}), list = h('div'), pages = pager('#/runs', values);
-		const refresh = refresher(alert, async () => {
-			const {items, next} = await fetchPage('/api/runs', 'runs', values, PAGE);
-
-			replace(list, items.length ? table('Agent runs', ['Run', 'Client', 'Writes', 'Server or hosts', 'Account', 'Started', 'Ended'], items.map(runRow)) :
-				emptyPlace('No agent runs', 'Each MCP connection and each counterfoil run appears here.'));
-			pages.show(next);
-		});
-
-		replace(root, h('h1', null, 'Runs'), alert, list, pages.element);
-		refresh();
-		return {refresh};
-	},
+	load: ({values}) => fetchPage('/api/runs', 'runs', {cursor: values.cursor}, PAGE),
+	head: () => h('h1', null, 'Runs'),
+	view: ({items, next}, {values}) => [items.length ? table('Agent runs', ['Run', 'Client', 'Writes', 'Server or hosts', 'Account', 'Started', 'Ended'], items.map(runRow)) :
+		emptyPlace('No agent runs', 'Each MCP connection and each counterfoil run appears here.'), pager('#/runs', values, next)],
 };
 
 function result(write, operation) {
@@ -55,7 +45,7 @@ function result(write, operation) {
 
 /* A held request may differ from its operation, whose summary, reference and state are not its own. */
 function writeRow(write, operation) {
-	const time = h('td', {class: 'updated'}, h('time', {datetime: write.at, title: write.at}, clock(write.at)));
+	const time = h('td', {class: 'updated'}, h('time', {datetime: write.at, title: write.at}, `${clock(write.at)} ${zone(write.at)}`));
 
 	if (!operation)
 		return h('tr', null, time, h('td', {class: 'quiet'}, 'Purged, or in another account'), h('td'), h('td', null, outcomeName(write)), h('td'));
@@ -89,37 +79,20 @@ function heading(run) {
 			' · started ', when(run.started), ' · ', run.state, run.ended ? [' ', when(run.ended)] : null)];
 }
 
-/* By ID; null for one that is purged, or that this user may not see. */
-async function fetchOperations(ids) {
-	const fetchOne = (id) => get('/api/operations/' + id, true).catch((problem) => (problem.status === 404 ? null : Promise.reject(problem)));
-
-	return Object.fromEntries(await Promise.all([...new Set(ids)].map(async (id) => [id, await fetchOne(id)])));
-}
-
 export const runPage = {
 	title: 'Runs',
-	show(root, context) {
-		const skip = Math.max(0, parseInt(context.search.get('skip'), 10) || 0);
-		const alert = h('p', {class: 'alert', role: 'alert'}), body = h('div'), responses = {};
-		let drawn = '';
-		const refresh = refresher(alert, async (isRefresh) => {
-			const [run] = (await get(query('/api/runs', {id: context.id}), isRefresh)).runs;
+	async load(context, isRefresh) {
+		const skip = Math.max(0, parseInt(context.values.skip, 10) || 0), [run] = (await get(query('/api/runs', {id: context.id}), isRefresh)).runs;
 
-			if (!run)
-				throw new Error('This run does not exist or is no longer stored.');
-			const held = [...new Set(run.writes.filter(isPossibleRepeat).map((write) => write.operation))].slice(-HELD_SHOWN);
-			const operations = await fetchOperations([...held, ...run.writes.slice(skip, skip + PAGE).map((write) => write.operation)]);
-			const now = JSON.stringify([run, operations]);
+		if (!run)
+			throw new Problem(404);
+		const held = [...new Set(run.writes.filter(isPossibleRepeat).map((write) => write.operation))].slice(-HELD_SHOWN);
+		const ids = [...new Set([...held, ...run.writes.slice(skip, skip + PAGE).map((write) => write.operation)])];
 
-			if (now === drawn || body.querySelector('input:focus'))
-				return;
-			drawn = now;
-			replace(body, heading(run), held.map((id) => operations[id] && heldCard(operations[id], context, responses[id] ??= {}, run.id)),
-				writeList(run, skip, operations), runReport(run.attention));
-		});
-
-		replace(root, h('p', {class: 'crumb'}, h('a', {href: '#/runs'}, 'Runs')), alert, body);
-		refresh(false);
-		return {refresh};
+		return {run, skip, held, operations: Object.fromEntries(await Promise.all(ids.map(async (id) => [id, await orNull(getOperation(id))])))};
 	},
+	head: () => h('p', {class: 'crumb'}, h('a', {href: '#/runs'}, 'Runs')),
+	missing: () => 'This run does not exist or is no longer stored.',
+	view: ({run, skip, held, operations}, context) => [heading(run), held.map((id) => operations[id] && heldCard(operations[id], context, run.id)),
+		writeList(run, skip, operations), runReport(run)],
 };

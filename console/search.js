@@ -5,9 +5,10 @@
  * knows purged operations and the other keys of a business key. Unless the query is an ID or idempotency key,
  * an operator's search also reads the newest stored responses. The last resort is a partial match among the newest operations.
  */
-import {h, replace, stateName, emptyPlace, field, count, moment, said} from './dom.js';
+import {h} from './render.js';
+import {stateName, emptyPlace, field, count, moment, said} from './dom.js';
 import {get, query} from './api.js';
-import {fetchPage, filterForm, foldedFilter, formatted, pager, refresher} from './list.js';
+import {fetchPage, filterForm, foldedFilter, formatted, pager} from './list.js';
 import {attemptTable, operationTable, routeName} from './operations.js';
 import {otherKeys, proofButton} from './proof.js';
 
@@ -81,7 +82,7 @@ async function findInIndexes(values, context, isRefresh, show) {
 	if (!values.search || page.next || values.cursor)
 		return page;
 	if (page.items.length && !isRefresh)
-		show(page);
+		show({...page, items: [...page.items]});
 	if (context.may('audit') && Object.keys(values).length === 1)
 		page.items.push(...await fromAuditLog(values.search, page.items, isRefresh));
 	if (context.may('audit') && page.items.length <= EXPLAINED)
@@ -172,7 +173,7 @@ function searchForm(search, filter, searchAgain) {
 		const before = location.hash;
 
 		event.preventDefault();
-		location.hash = query(ROUTE, {search: input.value.trim(), ...filter, executed_twice: null});
+		location.hash = query(ROUTE, {search: event.target.elements.search.value.trim(), ...filter, executed_twice: null});
 		if (location.hash === before)
 			searchAgain();
 	}}, input, h('button', {type: 'submit', class: 'primary'}, 'Find'));
@@ -182,53 +183,36 @@ function retryFilter(name, label, values) {
 	return field(label, h('select', {name}, h('option', {value: ''}, 'any'), h('option', {value: 'true', selected: values[name] === 'true'}, 'at least one')));
 }
 
+function results(page, context) {
+	const {items, next, identical, isPartial} = page, {values} = context;
+	const isWhole = !isPartial && !next && (page.indexed || !page.responses?.next) && !values.cursor;
+
+	return [repeatNotice(page), page.searched && items.length > 1 && isWhole ? h('div', {class: 'routes'}, routeCounts(items)) : null,
+		isPartial && items.length ? h('p', {class: 'hint'}, 'Nothing matches exactly. These contain the text:') : null,
+		items.length ? operationTable(items, 'Operations') :
+			emptyPlace('No results', next ? 'No matches on this page. Older operations may match.' : 'No operations match.'),
+		values.executed_twice ? h('p', {class: 'hint'}, 'These are only the duplicates that the gateway marked. Search for a write to compare it with all others.') : null,
+		attemptTable(items),
+		identical?.items.length ? [h('h2', null, 'Other operations with this request'), operationTable(identical.items, 'Identical requests')] : null,
+		values.search ? searchLimit(values, page, context) : null, page.searched ? reach(page.searched) : null,
+		pager(ROUTE, {...values, partial: isPartial ? 1 : null}, next),
+		context.may('audit') && values.search && items.length && (isWhole || isPartial) ? proofButton((page.indexed ?? items).map(({id}) => id), context) : null];
+}
+
 export const operations = {
 	title: 'Operations',
-	show(root, context) {
-		const values = Object.fromEntries(context.search);
-		const filter = Object.fromEntries([...context.search].filter(([name]) => !['search', 'cursor', 'partial', 'responses'].includes(name)));
-		const alert = h('p', {class: 'alert', role: 'alert'});
-		const list = h('div'), pages = h('div');
-		const select = h('select', {name: 'state'}, h('option', {value: ''}, 'any'),
-			STATES.map((name) => h('option', {value: name, selected: values.state === name}, stateName(name))));
-		let shown = [], cache = {};
-		const proof = proofButton(() => shown.map((operation) => operation.id));
-		const refresh = refresher(alert, async (isRefresh) => {
-			show(await find(values, context, isRefresh, show, cache));
-		});
+	load: (context, isRefresh) => find(context.values, context, isRefresh, context.show, context.memory),
+	head(context) {
+		const {values} = context, filter = Object.fromEntries(Object.entries(values).filter(([name]) => !['search', 'cursor', 'partial', 'responses'].includes(name)));
+		const select = h('select', {name: 'state', value: values.state}, h('option', {value: ''}, 'any'), STATES.map((name) => h('option', {value: name}, stateName(name))));
 
 		function searchAgain() {
-			cache = {};
-			refresh(false);
+			context.memory.responses = null;
+			context.refresh(false);
 		}
-
-		function show(page) {
-			const {items, next, identical, isPartial} = page;
-			const isWhole = !isPartial && !next && (page.indexed || !page.responses?.next) && !values.cursor;
-			const paging = pager(ROUTE, {...values, partial: isPartial ? 1 : null});
-
-			shown = page.indexed ?? items;
-			replace(list, repeatNotice(page), page.searched && items.length > 1 && isWhole ? h('div', {class: 'routes'}, routeCounts(items)) : null,
-				isPartial && items.length ? h('p', {class: 'hint'}, 'Nothing matches exactly. These contain the text:') : null,
-				items.length ? operationTable(items, 'Operations') :
-					emptyPlace('No results', next ? 'No matches on this page. Older operations may match.' : 'No operations match.'),
-				values.executed_twice ? h('p', {class: 'hint'}, 'These are only the duplicates that the gateway marked. Search for a write to compare it with all others.') : null,
-				attemptTable(items),
-				identical?.items.length ? [h('h2', null, 'Other operations with this request'), operationTable(identical.items, 'Identical requests')] : null,
-				values.search ? searchLimit(values, page, context) : null, page.searched ? reach(page.searched) : null);
-			proof.hidden = !(context.may('audit') && values.search && items.length && (isWhole || isPartial));
-			paging.show(next);
-			if (pages.dataset.next !== String(next))
-				replace(pages, paging.element);
-			pages.dataset.next = String(next);
-		}
-
-		proof.hidden = true;
-		replace(root, h('h1', null, 'Operations'), searchForm(values.search, filter, searchAgain),
+		return [h('h1', null, 'Operations'), searchForm(values.search, filter, searchAgain),
 			foldedFilter(filter, filterForm(ROUTE, 'Operations', context, FILTERS, field('State', select), RETRY_FILTERS.map(([name, label]) => retryFilter(name, label, values)),
-				h('input', {type: 'hidden', name: 'search', value: values.search ?? ''}))),
-			alert, list, pages, proof);
-		refresh(false);
-		return {refresh};
+				h('input', {type: 'hidden', name: 'search', value: values.search})))];
 	},
+	view: results,
 };

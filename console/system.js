@@ -1,15 +1,17 @@
 /*
  * How the gate is doing: an overview, locks, budgets and the queue, the audit log.
  */
-import {h, replace, said, who, when, moment, state, badge, count, facts, emptyPlace, operationLink, stateName} from './dom.js';
+import {h} from './render.js';
+import {button, said, saidInLines, who, zone, when, moment, state, badge, count, facts, emptyPlace, operationLink, stateName} from './dom.js';
 import {get, query} from './api.js';
-import {troubleNotices} from './notices.js';
+import {capNotice, fetchCaps} from './caps.js';
+import {fetchTrouble, troubleNotices} from './notices.js';
 import {columnsOf, outcomeChart, legend} from './charts.js';
 import {operationTable} from './operations.js';
-import {TO_RESOLVE, countOf, countsOf, fetchPage, filterForm, foldedFilter, formatted, pager, refresher, table} from './list.js';
+import {countOf, fetchPage, filterForm, foldedFilter, formatted, pager, table} from './list.js';
 import {verificationPanel} from './verification.js';
 
-const COLUMNS = 48;
+const COLUMNS = 48, LIST_PAGE = 200;
 const QUEUED_PAGES = 10, DAY_MS = 86400000;
 
 /* -- overview ------------------------------------------------------------------------- */
@@ -30,8 +32,7 @@ async function countUnsent() {
 }
 
 /* Each execution after the first counts. Not every write is compared, so a zero would prove nothing. */
-async function duplicatesFigure() {
-	const {operations, next} = await get(query('/api/operations', {executed_twice: true, from: new Date(Date.now() - DAY_MS).toISOString(), limit: 100}), true);
+function duplicatesFigure({operations, next}) {
 	const n = operations.filter(({id, executed_twice: others}) => others.some((other) => other < id)).length;
 
 	return n ? figure(n, `${n === 1 ? 'duplicate' : 'duplicates'} in 24 h`, '#/operations?executed_twice=true', 'bad', next) : null;
@@ -43,68 +44,52 @@ function heldFigure({buckets}) {
 	return figure(n, 'held in 24 h', '#/operations?held=true', n ? 'warn' : 'still');
 }
 
+function chart(outcomes) {
+	const columns = columnsOf(outcomes, COLUMNS);
+
+	return h('section', {class: 'panel', 'aria-labelledby': 'chart-title'}, h('h2', {id: 'chart-title'}, 'Request outcomes'),
+		outcomeChart(columns), legend(columns), h('p', {class: 'hint'}, `Last 24 hours, in ${zone()}. An unknown write may have executed. One that was not sent is safe to retry. `,
+			h('a', {href: '#/operations?refused=true'}, 'Show writes with refused retries'), '.',
+			outcomes.since > outcomes.from ? [' Requests from before ', moment(outcomes.since), ' are not counted.'] : null,
+			outcomes.local_since ? [' Since ', moment(outcomes.local_since), ', only this gateway’s requests are counted, not those of others on its database.'] : null));
+}
+
+function figures({counts: {approvals, unknown, stalled, finishing}, queued, unsent, duplicates, outcomes}) {
+	return h('div', {class: 'figures'}, figure(approvals, approvals === 1 ? 'pending approval' : 'pending approvals', '#/approvals', approvals ? 'ask' : 'still'),
+		figure(unknown, 'unknown', '#/unknown', unknown ? 'warn' : 'still'), stalled ? figure(stalled, 'stalled', '#/unknown', 'warn') : null,
+		finishing ? figure(finishing, 'being finished', '#/unknown', 'still') : null, outcomes ? heldFigure(outcomes) : null, duplicatesFigure(duplicates),
+		figure(Math.max(queued - unsent, 0), unsent ? `queued (${formatted(unsent)} more not sent)` : 'queued', '#/operations?state=queued', 'still'));
+}
+
 export const overview = {
 	title: 'Overview',
-	show(root, context) {
-		const alert = h('p', {class: 'alert', role: 'alert'});
-		const figures = h('div', {class: 'figures'}), hold = h('div'), chart = h('div'), recent = h('div');
+	async load(context) {
+		const [counts, queued, newest, trouble, caps, duplicates, outcomes] = await Promise.all([context.counting, countOf('queued'), get('/api/operations?limit=10', true),
+			fetchTrouble(), fetchCaps(), get(query('/api/operations', {executed_twice: true, from: new Date(Date.now() - DAY_MS).toISOString(), limit: 100}), true),
+			context.session.all_accounts && get('/api/outcomes?hours=24', true)]);
 
-		replace(root, h('h1', null, 'Overview'), alert, hold, figures, chart, recent);
-
-		function drawChart(document) {
-			const columns = columnsOf(document, COLUMNS);
-			replace(chart, h('section', {class: 'panel', 'aria-labelledby': 'chart-title'}, h('h2', {id: 'chart-title'}, 'Request outcomes'),
-				outcomeChart(columns), legend(columns), h('p', {class: 'hint'}, 'Last 24 hours. An unknown write may have executed. One that was not sent is safe to retry. ',
-					h('a', {href: '#/operations?refused=true'}, 'Show writes with refused retries'), '.',
-					document.since > document.from ? [' Requests from before ', moment(document.since), ' are not counted.'] : null,
-					document.local_since ? [' Since ', moment(document.local_since), ', only this gateway’s requests are counted, not those of others on its database.'] : null)));
-		}
-
-		async function refresh() {
-			try {
-				const [waiting, {count: doubtful, finishing}, queued, newest, restore, pauses, capped, duplicates, outcomes] = await Promise.all([countOf('awaiting_approval'), countsOf('unknown', TO_RESOLVE), countOf('queued'),
-					get('/api/operations?limit=10', true), get('/api/restore', true), get('/api/pauses', true), troubleNotices(), duplicatesFigure(), context.session.all_accounts && get('/api/outcomes?hours=24', true)]);
-				const unsent = queued && await countUnsent();
-				replace(hold, restore.held ? h('p', {class: 'notice'}, 'New writes are paused after a restore, because writes made since the backup would execute again. ',
-					'An operator must reconcile them, then run ', h('code', null, 'counterfoil restore --acknowledge'), '.') : null, pauses.paused.map(pauseNotice), capped);
-				replace(figures, figure(waiting, waiting === 1 ? 'pending approval' : 'pending approvals', '#/approvals', waiting ? 'ask' : 'still'),
-					figure(doubtful, 'unknown', '#/unknown', doubtful ? 'warn' : 'still'), finishing ? figure(finishing, 'being finished', '#/unknown', 'still') : null,
-					outcomes ? heldFigure(outcomes) : null, duplicates,
-					figure(Math.max(queued - unsent, 0), unsent ? `queued (${formatted(unsent)} more not sent)` : 'queued', '#/operations?state=queued', 'still'));
-				if (outcomes)
-					drawChart(outcomes);
-				replace(recent, h('h2', null, 'Recent operations'), newest.operations.length ? operationTable(newest.operations, 'Recent operations') :
-					emptyPlace('No operations yet', ['Writes appear here when they come from ', h('code', null, 'counterfoil run'), ' or a wrapped MCP server, or have an ', h('code', null, 'Idempotency-Key'), ' header.']));
-				alert.textContent = '';
-			} catch (problem) {
-				alert.textContent = problem.message;
-			}
-		}
-		/* The chart is drawn for the screen's width, which changes when a phone is turned. */
-		const narrow = matchMedia('(max-width: 34rem)');
-
-		narrow.addEventListener('change', refresh);
-		refresh();
-		return {refresh, stop: () => narrow.removeEventListener('change', refresh)};
+		return {counts, queued, unsent: queued && await countUnsent(), newest: newest.operations, trouble, caps, duplicates, outcomes};
 	},
+	head: () => h('h1', null, 'Overview'),
+	view: (data) => [troubleNotices(data.trouble, data.counts), capNotice(data.caps), figures(data), data.outcomes && chart(data.outcomes),
+		h('h2', null, 'Recent operations'), data.newest.length ? operationTable(data.newest, 'Recent operations') :
+			emptyPlace('No operations yet', ['Writes appear here when they come from ', h('code', null, 'counterfoil run'), ' or a wrapped MCP server, or have an ', h('code', null, 'Idempotency-Key'), ' header.'])],
 };
-
-function pauseNotice(pause) {
-	return h('p', {class: 'notice'}, 'Writes to ', h('code', null, pause.upstream), ' have been paused since ', moment(pause.since),
-		`, because it stopped giving definite answers. Its health check is ${pause.health}. Affected writes are not sent, and are safe to retry. The pause ends by itself.`);
-}
 
 /* -- locks, budgets, queue -------------------------------------------------------------- */
 
-function lockRow(lock) {
-	return h('tr', null, h('td', null, h('code', null, said(lock.name))), h('td', null, who(lock.account)),
-		h('td', null, lock.holder ? [operationLink(lock.holder.id), ' ', state(lock.holder.state)] : h('span', {class: 'quiet'}, 'free')),
-		h('td', null, lock.holder ? when(lock.holder.since) : ''), h('td', null, Number(lock.waiting) ? count(Number(lock.waiting), 'operation') : ''),
-		h('td', null, lock.version));
+function lockOwner({holder}, context) {
+	if (!holder?.id)
+		return h('span', {class: 'quiet'}, holder ? 'A write of another account. Only its operator can release the lock.' : 'free');
+	return [operationLink(holder.id), ' ', state(holder.state),
+		context.may('operate') ? h('div', null, h('a', {href: `#/operations/${holder.id}?form=release`}, 'Force-release…')) : null];
 }
 
-function lockTable(list) {
-	return table('Locks', ['Lock', 'Account', 'Owner', 'Since', 'Waiting', 'Version'], list.map(lockRow));
+function lockTable(list, context) {
+	return table('Locks', ['Lock', 'Account', 'Owner', 'Since', 'Waiting', 'Version'], list.map((lock) => h('tr', null,
+		h('td', null, h('code', null, said(lock.name))), h('td', null, lock.account ? who(lock.account) : null), h('td', null, lockOwner(lock, context)),
+		h('td', {class: 'updated'}, lock.holder ? when(lock.holder.since) : ''),
+		h('td', null, lock.waiting ? count(lock.waiting, 'operation') : '', lock.waiters.map((id) => h('div', null, operationLink(id)))), h('td', null, lock.version))));
 }
 
 function budgetRow(budget) {
@@ -120,61 +105,24 @@ function budgetTable(list) {
 	return table('Budgets', ['Opened by', 'Reference', 'Account', 'Total', 'Used', 'Remaining', 'Expires'], list.map(budgetRow));
 }
 
-/*
- * A list that is shown from its beginning, as many pages of it as were asked for. Its button stays
- * where it is while the rest is drawn anew, so that who is at it stays there.
- */
-function growing(path, name, draw, refresh) {
-	let wanted = 1;
-	const body = h('div'), more = h('div', {class: 'buttons pager'});
-	const button = h('button', {type: 'button', onclick: () => {
-		wanted++;
-		refresh();
-	}}, `More ${name}`);
-
-	async function show() {
-		const list = [];
-		let next = null;
-
-		for (let i = 0; i < wanted && (i === 0 || next); i++) {
-			const page = await get(query(path, {cursor: next}), true);
-			list.push(...page[name]);
-			({next} = page);
-		}
-		replace(body, draw(list));
-		if (!next)
-			button.remove();
-		else if (!button.isConnected)
-			more.append(button);
-	}
-	return {show, root: h('div', null, body, more)};
-}
-
 export const locks = {
 	title: 'Locks and budgets',
-	show(root) {
-		const alert = h('p', {class: 'alert', role: 'alert'});
-		const queue = h('div');
-		const section = (id, title, body) => h('section', {'aria-labelledby': id}, h('h2', {id}, title), body);
-		const held = growing('/api/locks', 'locks', (list) => list.length ? lockTable(list) : emptyPlace('No active locks', 'No operation owns or is waiting for a lock.'), refresh);
-		const budgets = growing('/api/budgets', 'budgets', (list) => list.length ? budgetTable(list) :
-			emptyPlace('No open budgets', 'Budgets from actions with opens_budget appear here.'), refresh);
+	load({memory}) {
+		const pages = (name) => fetchPage('/api/' + name, name, {}, memory[name] ??= LIST_PAGE);
 
-		replace(root, h('h1', null, 'Locks, budgets and queue'), alert, section('locks-title', 'Locks', held.root),
-			section('budgets-title', 'Budgets', budgets.root), section('queue-title', 'Queue', queue));
+		return Promise.all([pages('locks'), pages('budgets'), get('/api/operations?state=queued&limit=50', true)]);
+	},
+	head: () => h('h1', null, 'Locks, budgets and queue'),
+	view([held, budgets, queued], context) {
+		const more = (name, {next}) => next && h('div', {class: 'buttons pager'}, button(`More ${name}`, () => {
+			context.memory[name] += LIST_PAGE;
+			return context.refresh();
+		}));
 
-		async function refresh() {
-			try {
-				const [queued] = await Promise.all([get('/api/operations?state=queued&limit=50', true), held.show(), budgets.show()]);
-				replace(queue, queued.operations.length ? operationTable(queued.operations, 'Queue') : emptyPlace('The queue is empty', 'No operations are queued.'),
-					queued.next ? h('p', {class: 'hint'}, h('a', {href: '#/operations?state=queued'}, 'All queued operations')) : null);
-				alert.textContent = '';
-			} catch (problem) {
-				alert.textContent = problem.message;
-			}
-		}
-		refresh();
-		return {refresh};
+		return [h('h2', null, 'Locks'), held.items.length ? lockTable(held.items, context) : emptyPlace('No active locks', 'No operation owns or is waiting for a lock.'), more('locks', held),
+			h('h2', null, 'Budgets'), budgets.items.length ? budgetTable(budgets.items) : emptyPlace('No open budgets', 'Budgets from actions with opens_budget appear here.'), more('budgets', budgets),
+			h('h2', null, 'Queue'), queued.operations.length ? operationTable(queued.operations, 'Queue') : emptyPlace('The queue is empty', 'No operations are queued.'),
+			queued.next ? h('p', {class: 'hint'}, h('a', {href: '#/operations?state=queued'}, 'All queued operations')) : null];
 	},
 };
 
@@ -202,11 +150,11 @@ function entryRow(entry) {
 
 	if (!entry.readable)
 		return h('tr', null, h('td', null, entry.seq), h('td', null, moment(entry.time)), h('td', {colspan: 5, class: 'quiet'}, `${entry.type}: decryption key unavailable`));
-	return h('tr', null, h('td', null, entry.seq), h('td', null, h('time', {datetime: entry.time, title: entry.time}, moment(entry.time).split(' ').map((part) => [h('span', {class: 'updated'}, part), ' ']))),
+	return h('tr', null, h('td', null, entry.seq), h('td', null, h('time', {datetime: entry.time, title: entry.time}, moment(entry.time).split(/ (?=\d)/).map((part) => [h('span', {class: 'updated'}, part), ' ']))),
 		h('td', {class: 'what'}, (entry.events ?? [entry.event ?? entry.type]).map((name) => [h('b', {title: 'Logged as ' + name}, said(eventName(name))), ' '])),
 		h('td', null, entry.operation ? operationLink(entry.operation) : said(entry.subject ?? '')),
 		h('td', null, move), h('td', {class: 'what'}, said([...new Set([entry.by, entry.answerer ?? entry.agent])].filter(Boolean).join(' · '))),
-		h('td', {class: 'wide'}, details ? said(details) : null));
+		h('td', {class: 'wide'}, details ? saidInLines(details) : null));
 }
 
 function entryTable(list) {
@@ -216,22 +164,16 @@ function entryTable(list) {
 export const audit = {
 	title: 'Audit log',
 	power: 'audit',
-	show(root, context) {
-		const values = Object.fromEntries(context.search);
-		const alert = h('p', {class: 'alert', role: 'alert'});
-		const verification = verificationPanel(() => refresh());
-		const status = h('div'), list = h('div'), pages = pager('#/audit', values);
-		const refresh = refresher(alert, async (isRefresh) => {
-			const state = await get('/api/audit/status', isRefresh);
-			replace(status, published(state));
-			verification.show(state.verification);
-			const page = await fetchPage('/api/audit', 'entries', values, 50, isRefresh);
-			replace(list, page.items.length ? entryTable(page.items) : emptyPlace('No results', page.next ? 'No matches on this page. Older entries may match.' : 'New events appear after the next checkpoint.'));
-			pages.show(page.next);
-		});
+	async load(context, isRefresh) {
+		const status = await get('/api/audit/status', isRefresh);
 
-		replace(root, h('h1', null, 'Audit log'), alert, status, verification.element, foldedFilter(values, filterForm('#/audit', 'Audit log', context, FILTERS)), list, pages.element);
-		refresh(false);
-		return {refresh, stop: verification.stop};
+		context.show({...context.data, status}); /* a damaged log has a status, but no entries */
+		return {status, page: await fetchPage('/api/audit', 'entries', context.values, 50, isRefresh)};
 	},
+	isChanging: ({status}) => status.verification.running,
+	head: () => h('h1', null, 'Audit log'),
+	view: ({status, page}, context) => [published(status), verificationPanel(status.verification, context),
+		foldedFilter(context.values, filterForm('#/audit', 'Audit log', context, FILTERS)),
+		page && [page.items.length ? entryTable(page.items) : emptyPlace('No results', page.next ? 'No matches on this page. Older entries may match.' : 'New events appear after the next checkpoint.'),
+			pager('#/audit', context.values, page.next)]],
 };

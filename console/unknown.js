@@ -1,18 +1,25 @@
 /*
  * Unknown operations: what the gate knows of each, and a person's word for those who found out.
  */
-import {h, replace, said, when, count, state, emptyPlace, operationLink, moment} from './dom.js';
-import {get, query} from './api.js';
-import {bulkResolver} from './bulk.js';
+import {h} from './render.js';
+import {button, said, saidInLines, when, count, state, emptyPlace, operationLink, moment} from './dom.js';
+import {getOperation, orNull, query} from './api.js';
+import {bulkDismissal, bulkResolution, isDismissible, recheckBulk} from './bulk.js';
 import {requestPreview, storedResponse} from './contents.js';
+import {isResent, lastDecision, sinceLastSend, subjectOf} from './decisions.js';
+import {draftOf, fetchCards, keep, keptIn} from './drafts.js';
+import {cardForms, obsoleteForm} from './form.js';
 import {businessKey, keyCell} from './keys.js';
-import {STALLED_STATES, TO_RESOLVE, countOf, countStalled, fetchPage, filterForm, foldedFilter, formatted, pager, refresher, table} from './list.js';
-import {allFacts, blocking, hostOf, isResolvableJob, isToolError, keyedTitle, mayBeRepeated, sendingNotice, summaryFields, title, upstreamStatus} from './operations.js';
-import {executedForm, notExecutedForm} from './resolve.js';
+import {STALLED_STATES, TO_RESOLVE, countOf, fetchCounts, fetchPage, filterForm, foldedFilter, formatted, keptFold, pager, table} from './list.js';
+import {allFacts, blocking, hostOf, isResolvableJob, isToolError, keyedTitle, lockNotice, mayBeRepeated, sendingNotice, stateOf, summaryFields, title, upstreamStatus} from './operations.js';
+import {executedForm, foundForm, notExecutedForm, presentOutcome} from './resolve.js';
 import {isSearchable, maySearch, searchForm} from './upstream_search.js';
 
 const ROWS = 200, CARDS = 25;
 const FILTERS = [['token', 'Idempotency key'], ['business_key', 'Business key'], ['action', 'Action'], ['task', 'Task'], ['account', 'Account']];
+const FORMS = {search: searchForm, found: foundForm, executed: executedForm, 'not-executed': notExecutedForm};
+
+const newestFirst = (one, other) => (one.id < other.id ? 1 : -1);
 
 function whyUnknown(operation) {
 	if (isToolError(operation))
@@ -37,8 +44,7 @@ function nextStep({next_action: next}) {
 }
 
 function known(operation) {
-	const notes = (operation.attempts ?? []).filter((attempt) => attempt.note && attempt.outcome !== 'refused' && !attempt.refused && !attempt.held);
-	const last = notes[notes.length - 1];
+	const last = sinceLastSend(operation).findLast((attempt) => attempt.note && attempt.outcome !== 'refused' && !attempt.refused && !attempt.held);
 
 	if (isResolvableJob(operation)) {
 		return [h('p', null, 'The upstream accepted this write as a job ', when(operation.job.accepted), '. Check there how it ended. Recording its outcome stops the polls and releases its lock.'),
@@ -46,13 +52,14 @@ function known(operation) {
 	}
 	return [
 		h('p', null, 'Sent ', hostOf(operation) ? ['to ', said(hostOf(operation)), ' '] : null, sentTimes(operation), `; ${whyUnknown(operation)}. `, nextStep(operation)),
+		isResent(operation) ? h('p', {class: 'notice'}, 'This write was sent again after an operator’s decision, and the outcome of that send is unknown. Earlier checks do not cover it.') : null,
 		blocking(operation) ? h('p', null, blocking(operation)) : null, sendingNotice(operation),
-		last ? h('p', {class: 'consequence'}, said(last.note), ' (', when(last.at), ')') : null,
+		last ? h('p', {class: 'consequence'}, saidInLines(last.note), ' (', when(last.at), ')') : null,
 	];
 }
 
 function overview(operations) {
-	const rows = operations.map((operation) => h('tr', null,
+	const rows = operations.map((operation) => h('tr', {key: operation.id},
 		keyCell(operation, businessKey(operation) ? [] : [operation.token]),
 		h('td', {title: operation.reason}, String(upstreamStatus(operation) ?? '–')),
 		h('td', {class: 'updated', title: operation.first_sent}, moment(operation.first_sent)),
@@ -62,13 +69,21 @@ function overview(operations) {
 		h('h2', null, rows.length > CARDS ? `The first ${CARDS} in detail` : 'In detail')] : null;
 }
 
-/* The other writes that need an operator. Their own pages have the buttons. */
-function stalledTable(operations) {
-	const rows = operations.map((operation) => h('tr', null,
-		h('td', {class: 'request-title'}, h('a', {href: '#/operations/' + operation.id}, title(operation))),
+/* A tick is for one state of the write, which `mark` names. */
+const isTicked = (operation, mark) => draftOf(operation.id).ticked === mark;
+const tickBox = (operation, list, mark) => h('input', {type: 'checkbox', 'aria-label': 'Select ' + operation.id, checked: isTicked(operation, mark),
+	onchange: ({target}) => keep(list, operation.id, {ticked: target.checked ? mark : null})});
+
+/* The other writes that need an operator. Their own pages have the other buttons. */
+function stalledSection(operations, list, context) {
+	const dismissible = context.may('operate') ? operations.filter(isDismissible) : [];
+	const rows = operations.map((operation) => h('tr', {key: operation.id},
+		h('td', {class: 'request-title'}, h('div', {class: 'selectable'}, dismissible.includes(operation) && tickBox(operation, list, operation.state),
+			h('a', {href: '#/operations/' + operation.id}, title(operation)))),
 		keyCell(operation), h('td', null, state(operation.state)), h('td', null, said(operation.stalled_by))));
 
-	return rows.length ? [h('h2', null, 'Stalled writes'), table('Stalled writes', ['Write', 'Key', 'State', 'Cause'], rows)] : null;
+	return [rows.length ? h('h2', null, 'Stalled writes') : null, bulkDismissal(list, dismissible, dismissible.filter((operation) => isTicked(operation, operation.state)), context),
+		rows.length ? table('Stalled writes', ['Write', 'Key', 'State', 'Cause'], rows) : null];
 }
 
 /* Unknown writes that need no operator. */
@@ -91,187 +106,103 @@ function quietSections(finishing, unblocked, more) {
 	];
 }
 
-class Card {
-	constructor(operation, context) {
-		this.context = context;
-		this.response = {};
-		this.actions = h('div', {class: 'card-actions', onkeydown: (event) => {
-			if (event.key === 'Escape' && this.open)
-				this.close();
-		}});
-		this.element = h('article', {class: 'card unknown', 'data-operation': operation.id});
-		this.box = h('input', {type: 'checkbox', 'aria-label': 'Select ' + operation.id});
-		this.row = h('div', {class: 'selectable'}, context.may('operate') ? this.box : null, this.element);
-		this.update(operation);
-	}
+function choices(operation, forms, context) {
+	const searchable = isSearchable(operation), searches = searchable && maySearch(context.session);
+	const form = forms.name === 'found' && !draftOf(operation.id, 'found').local.hit ? null : FORMS[forms.name];
 
-	update(operation) {
-		const now = JSON.stringify(operation);
-
-		if (this.open || this.isDone || now === this.drawn)
-			return;
-		if (operation.epoch !== this.operation?.epoch)
-			this.box.checked = false;
-		this.drawn = now;
-		this.operation = operation;
-		replace(this.element, h('header', {class: 'card-head'}, h('h2', {class: 'summary'}, keyedTitle(operation)), operationLink(operation.id)),
-			summaryFields(operation),
-			known(operation),
-			requestPreview(operation, this.context), storedResponse(operation, this.context, this.response),
-			h('details', {class: 'fold'}, h('summary', null, 'Details'), allFacts(operation)), this.actions);
-		this.close();
-	}
-
-	close() {
-		const searchable = isSearchable(this.operation), searches = searchable && maySearch(this.context.session);
-		const hadFocus = this.actions.contains(document.activeElement);
-
-		this.open = false;
-		if (!this.context.may('operate')) {
-			replace(this.actions, h('p', {class: 'quiet'}, 'Your role cannot resolve operations.'));
-			return;
-		}
-		replace(this.actions, h('div', {class: 'buttons'},
-			searches ? h('button', {type: 'button', class: 'primary', onclick: () => this.ask(searchForm)}, 'Search the upstream…') : null,
-			h('button', {type: 'button', onclick: () => this.ask(executedForm)}, 'Mark as executed…'),
-			h('button', {type: 'button', onclick: () => this.ask(notExecutedForm)}, 'Mark as not executed…')),
-		searchable && !searches ? h('p', {class: 'hint'}, 'To search the upstream from here, sign in with a link from ', h('code', null, 'counterfoil console'), '.') : null);
-		if (hadFocus)
-			this.actions.querySelector('button').focus();
-	}
-
-	ask(form) {
-		this.open = true;
-		replace(this.actions, form(this));
-		this.actions.querySelector('textarea, input').focus();
-	}
-
-	done(text) {
-		this.open = false;
-		this.isDone = true;
-		this.box.checked = false;
-		this.box.disabled = true;
-		this.element.classList.add('is-decided');
-		replace(this.actions, h('p', {class: 'done', tabindex: -1}, text, ' ', h('a', {href: '#/operations/' + this.operation.id}, 'View operation')));
-		this.actions.firstChild.focus();
-		this.context.announce(text);
-		this.context.refreshCounts();
-	}
+	if (!context.may('operate'))
+		return h('p', {class: 'quiet'}, 'Your role cannot resolve operations.');
+	return form?.(operation, forms, context) ?? [h('div', {class: 'buttons'}, searches && button('Search the upstream…', () => forms.open('search'), 'primary'),
+		button('Mark as executed…', () => forms.open('executed')), button('Mark as not executed…', () => forms.open('not-executed'))),
+	searchable && !searches ? h('p', {class: 'hint'}, 'To search the upstream from here, sign in with a link from ', h('code', null, 'counterfoil console'), '.') : null];
 }
 
-/* The page that a notification links to. The outcome may have been settled since it was sent. */
-function showOne(root, context) {
-	const alert = h('p', {class: 'alert', role: 'alert'}), list = h('div', {class: 'cards'});
-	const refresh = refresher(alert, async () => {
-		const operation = await get('/api/operations/' + encodeURIComponent(context.id), true);
+function ending(operation, forms, context) {
+	const {text = 'This outcome is no longer unknown.', caveat} = context.decided.get(operation.id) ?? {}, decision = lastDecision(operation);
+	const unsent = forms.name && obsoleteForm(subjectOf(operation), forms.name);
 
-		if (card?.isDone || card?.open)
-			return;
-		if (operation.state === 'unknown' || (isResolvableJob(operation) && card?.operation.state !== 'unknown')) {
-			card ??= new Card(operation, context);
-			card.update(operation);
-			if (!card.element.isConnected)
-				replace(list, card.element);
-		} else {
-			replace(list, emptyPlace('This outcome is no longer unknown', [state(operation.state), ' ', operationLink(operation.id)]));
-		}
-	});
-	let card = null;
+	return [h('p', {class: 'done', tabindex: -1}, text, ' ', presentOutcome(operation), ' ', caveat, ' ', h('a', {href: '#/operations/' + operation.id}, 'View operation')),
+		unsent || (decision && h('p', {class: 'hint'}, 'Last decision, by ', saidInLines(decision)))];
+}
 
-	replace(root, h('p', {class: 'crumb'}, h('a', {href: '#/unknown'}, 'All unknown outcomes')), h('h1', null, 'Unknown outcome'), alert, list);
-	refresh();
-	return {refresh};
+/* A job's outcome is recorded only on its own page. */
+function card(operation, list, context) {
+	const {id} = operation, forms = cardForms(id, list, context);
+	const isOpen = operation.state === 'unknown' || (context.id && isResolvableJob(operation) && !context.decided.has(id));
+
+	if (isOpen)
+		context.decided.delete(id);
+	return h('div', {class: 'selectable', key: id}, isOpen && !context.id && context.may('operate') && tickBox(operation, list, operation.revision),
+		h('article', {class: isOpen ? 'card unknown' : 'card unknown is-over', 'data-operation': id},
+			h('header', {class: 'card-head'}, h('h2', {class: 'summary'}, keyedTitle(operation)), !isOpen && stateOf(operation), operationLink(id)), summaryFields(operation),
+			isOpen && [known(operation), lockNotice(operation, context), requestPreview(operation, context), storedResponse(operation, context),
+				keptFold(list, id, 'fold', {}, 'Details', () => allFacts(operation))],
+			h('div', {class: 'card-actions'}, (isOpen ? choices : ending)(operation, forms, context))));
+}
+
+/* IDs sort by time, and a cursor is an ID, so one cursor serves all states. */
+async function fetchStalled(list, selection, cursor) {
+	const found = await Promise.all(STALLED_STATES.map((name) => fetchPage('/api/operations', 'operations', {...selection, cursor, state: name}, CARDS)));
+	const all = found.flatMap((page) => page.items).sort(newestFirst), items = all.slice(0, CARDS);
+	const ticked = await Promise.all(keptIn(list).filter((id) => !items.some((item) => item.id === id)).map(async (id) => {
+		const operation = await orNull(getOperation(id));
+
+		return operation && isDismissible(operation) ? operation : keep(null, id, {ticked: null}) ?? [];
+	}));
+
+	return {items: [...items, ...ticked.flat()].sort(newestFirst), next: (all.length > CARDS || found.some((page) => page.next)) && items.at(-1)?.id};
+}
+
+/* Unknown writes that need no operator. `expected` is their number. */
+async function fetchQuiet(filter, expected) {
+	const {items = []} = expected > 0 ? await fetchPage('/api/operations', 'operations', {...filter, state: 'unknown'}, ROWS) : {};
+	const quiet = items.filter((item) => !item.needs_operator);
+
+	return {finishing: quiet.filter((item) => !item.unblocked_by), unblocked: quiet.filter((item) => item.unblocked_by),
+		more: items.length === ROWS && quiet.length < expected && query('#/operations', {...filter, state: 'unknown'})};
+}
+
+function listOf({values: {cursor, stalled, ...filter}}) {
+	return {cursor, stalledCursor: stalled, filter, list: query('unknown', filter), stalledList: query('stalled', filter)};
+}
+
+function lead({counts, quiet}) {
+	return [[counts.unknown, 'needs you', 'need you'], [counts.stalled, 'is stalled', 'are stalled'], [quiet.finishing.length, 'is being finished', 'are being finished']]
+		.filter(([n]) => n).map(([n, one, many]) => `${formatted(n)} ${n === 1 ? one : many}`).join(', ');
 }
 
 export const unknown = {
 	title: 'Unknown',
-	show(root, context) {
-		if (context.id)
-			return showOne(root, context);
-		const cards = new Map();
-		const alert = h('p', {class: 'alert', role: 'alert'});
-		const values = Object.fromEntries(context.search);
-		const {cursor, stalled: stalledCursor, ...filter} = values, selection = {...filter, ...TO_RESOLVE};
-		const list = h('div', {class: 'cards', onchange: showSelection}), lead = h('p', {class: 'lead'});
-		const pages = pager('#/unknown', values), stalledPages = pager('#/unknown', values, 'stalled');
-		const refresh = refresher(alert, load);
-		const bulk = bulkResolver(selection, refresh), others = h('div');
-		const rows = h('div'), stalled = h('div'), heading = h('h2', {hidden: true}, 'Unknown writes');
-		let total = 0, drawn = '', drawnStalled = '', drawnQuiet = '';
+	async load(context) {
+		const {cursor, stalledCursor, filter, list, stalledList} = listOf(context), selection = {...filter, ...TO_RESOLVE};
+		const [stalled, page, counts, all] = await Promise.all([fetchStalled(stalledList, selection, stalledCursor),
+			fetchPage('/api/operations', 'operations', {...selection, cursor, state: 'unknown'}, ROWS),
+			Object.keys(filter).length ? fetchCounts(filter) : context.counting, countOf('unknown', filter), recheckBulk(list), recheckBulk(stalledList)]);
+		const ids = [...page.items.slice(0, CARDS).map(({id}) => id), ...keptIn(list), ...context.ended];
+		const [cards, quiet] = await Promise.all([fetchCards(ids, context, getOperation, (operation) => operation.state === 'unknown'), fetchQuiet(filter, all - counts.unknown)]);
 
-		replace(root, h('h1', null, 'Unknown'), lead, foldedFilter(filter, filterForm('#/unknown', 'Unknown operations', context, FILTERS)),
-			alert, stalled, stalledPages.element, h('div', null, heading), context.may('operate') ? bulk.element : null, rows, list, pages.element, others);
-
-		function showSelection() {
-			bulk.show(total, [...cards.values()].filter((card) => card.box.checked).map((card) => card.operation));
-		}
-
-		function place(found) {
-			const wanted = new Set(found.map((operation) => operation.id));
-
-			for (const [id, card] of cards) {
-				if (!wanted.has(id) && !card.isDone && !card.open) {
-					card.row.remove();
-					cards.delete(id);
-				}
-			}
-			for (const operation of found) {
-				if (!cards.has(operation.id)) {
-					cards.set(operation.id, new Card(operation, context));
-					list.append(cards.get(operation.id).row);
-				}
-				cards.get(operation.id).update(operation);
-			}
-			list.querySelector('.empty')?.remove();
-			if (!cards.size)
-				list.append(emptyPlace(others.firstChild ? 'Nothing to resolve' : 'No unknown outcomes', Object.keys(values).length ? 'None match this filter or page.' : stalled.firstChild ? 'Only the stalled writes above need an operator.' : 'No operations need to be resolved.'));
-		}
-
-		/* IDs sort by time, and a cursor is an ID, so one cursor serves all states. Returns the number on all pages. */
-		async function loadStalled() {
-			const found = await Promise.all(STALLED_STATES.map((name) => fetchPage('/api/operations', 'operations', {...selection, cursor: stalledCursor, state: name}, CARDS)));
-			const all = found.flatMap((page) => page.items).sort((one, other) => (one.id < other.id ? 1 : -1)), items = all.slice(0, CARDS);
-			const hasMore = all.length > CARDS || found.some((page) => page.next), now = items.map((item) => item.id + item.stalled_by).join();
-
-			if (now !== drawnStalled)
-				replace(stalled, stalledTable(items));
-			drawnStalled = now;
-			heading.hidden = !items.length;
-			stalledPages.show(hasMore && items[items.length - 1]?.id);
-			return hasMore || stalledCursor ? countStalled(filter) : items.length;
-		}
-
-		/* `expected` is their number. Returns that of the listed writes that are being finished. */
-		async function loadQuiet(expected) {
-			const {items = []} = expected > 0 ? await fetchPage('/api/operations', 'operations', {...filter, state: 'unknown'}, ROWS) : {};
-			const quiet = items.filter((item) => !item.needs_operator), finishing = quiet.filter((item) => !item.unblocked_by);
-			const more = items.length === ROWS && quiet.length < expected, now = quiet.map((item) => item.id + item.unblocked_by + mayBeRepeated(item)).join() + more;
-
-			if (now !== drawnQuiet)
-				replace(others, quietSections(finishing, quiet.filter((item) => item.unblocked_by), more && query('#/operations', {...filter, state: 'unknown'})));
-			drawnQuiet = now;
-			return finishing.length;
-		}
-
-		async function load() {
-			const stalledCount = await loadStalled();
-			const page = await fetchPage('/api/operations', 'operations', {...selection, cursor, state: 'unknown'}, ROWS);
-			const found = await Promise.all(page.items.slice(0, CARDS).map((operation) => get('/api/operations/' + operation.id, true)));
-
-			total = cursor || page.next ? await countOf('unknown', selection) : page.items.length;
-			const finishing = await loadQuiet(await countOf('unknown', filter) - total);
-			const counts = [[total, 'needs you', 'need you'], [stalledCount, 'is stalled', 'are stalled'], [finishing, 'is being finished', 'are being finished']];
-			const listed = page.items.map(({id, upstream_status: status}) => id + status).join();
-
-			if (listed !== drawn)
-				replace(rows, overview(page.items));
-			drawn = listed;
-			place(found.filter((operation) => operation.state === 'unknown'));
-			lead.textContent = counts.filter(([n]) => n).map(([n, one, many]) => `${formatted(n)} ${n === 1 ? one : many}`).join(', ');
-			pages.show(page.next);
-			showSelection();
-		}
-		refresh();
-		return {refresh};
+		return {stalled, page, counts, cards: cards.sort(newestFirst), quiet};
 	},
+	head(context) {
+		return [h('h1', null, 'Unknown'), h('p', {class: 'lead'}, context.data && lead(context.data)),
+			foldedFilter(listOf(context).filter, filterForm('#/unknown', 'Unknown operations', context, FILTERS))];
+	},
+	view({stalled, page, counts, cards, quiet: {finishing, unblocked, more}}, context) {
+		const {values} = context, {filter, list, stalledList} = listOf(context), open = cards.filter((operation) => operation.state === 'unknown');
+
+		return [stalledSection(stalled.items, stalledList, context), pager('#/unknown', values, stalled.next, 'stalled'), stalled.items.length ? h('h2', null, 'Unknown writes') : null,
+			context.may('operate') && bulkResolution(list, {...filter, ...TO_RESOLVE}, counts.unknown, open.filter((operation) => isTicked(operation, operation.revision)), context),
+			overview(page.items), h('div', {class: 'cards'}, cards.map((operation) => card(operation, list, context))),
+			open.length ? null : emptyPlace(finishing.length || unblocked.length || more ? 'Nothing to resolve' : 'No unknown outcomes',
+				Object.keys(values).length ? 'None match this filter or page.' : stalled.items.length ? 'Only the stalled writes above need an operator.' : 'No operations need to be resolved.'),
+			pager('#/unknown', values, page.next), quietSections(finishing, unblocked, more)];
+	},
+};
+
+/* The page that a notification links to. The outcome may have been settled since it was sent. */
+export const oneUnknown = {
+	title: 'Unknown',
+	load: (context) => getOperation(context.id),
+	head: () => [h('p', {class: 'crumb'}, h('a', {href: '#/unknown'}, 'All unknown outcomes')), h('h1', null, 'Unknown outcome')],
+	view: (operation, context) => h('div', {class: 'cards'}, card(operation, 'unknown', context)),
 };

@@ -1,14 +1,12 @@
 /*
  * Whether the audit log matches what was signed: what the gate's own verification found, and a button.
  *
- * The parts that are drawn anew stand beside the button, never around it, so that whoever came to it
- * by the keyboard stays there; a run that begins or ends is told to a screen reader, what moves in
- * between is not.
+ * A run that begins or ends is told to a screen reader, what moves in between is not.
  */
-import {h, replace, said, when, badge, count, facts, span} from './dom.js';
+import {h} from './render.js';
+import {said, when, badge, count, facts, span} from './dom.js';
 import {post} from './api.js';
 
-const AGAIN_MS = 1000;
 const GOOD = {'ok': 'Every entry matches what was signed.', 'ok-unsealed': 'Every entry that a checkpoint covers matches what was signed.'};
 
 const entries = (n) => count(Number(n), 'entry', 'entries');
@@ -55,55 +53,16 @@ function advice(last) {
 		h('code', null, 'counterfoil audit verify'), '.') : null;
 }
 
-/* {element, show(verification), stop()}; `again` fetches the status anew. */
-export function verificationPanel(again) {
-	const result = h('p', {class: 'verified', role: 'status', 'aria-live': 'polite'});
-	const progress = h('p', {class: 'quiet'}), details = h('div'), alert = h('p', {class: 'alert', role: 'alert'});
-	const button = h('button', {type: 'button', onclick: press, 'aria-describedby': 'verify-hint'}, 'Verify now');
-	let told = null, isRunning = false, isStopped = false, timer = 0;
-
-	function showResult(verification) {
-		const {running, last} = verification;
-		const now = JSON.stringify([running, last?.ended ?? null]);
-
-		if (now === told) /* said already: a screen reader would say it again */
-			return;
-		told = now;
-		replace(result, running ? 'Verifying…' : last ? sentence(last) : 'Not verified since the gateway started.');
-	}
-
-	function show(verification) {
-		const {running, last} = verification;
-
-		isRunning = running;
-		showResult(verification);
-		button.setAttribute('aria-disabled', String(running));
-		progress.textContent = running ? `${entries(verification.walked)} so far` : '';
-		replace(details, running || !last ? null : [found(last), advice(last)]);
-		clearTimeout(timer);
-		if (running && !isStopped)
-			timer = setTimeout(again, AGAIN_MS);
-	}
-
+export function verificationPanel({running, walked, last}, context) {
 	async function press() {
-		if (isRunning)
-			return;
-		try {
-			alert.textContent = '';
-			show(await post('/api/audit/verify'));
-		} catch (problem) {
-			alert.textContent = problem.message;
-		}
+		context.memory.verifyError = running ? null : await post('/api/audit/verify').then(() => null, (problem) => problem.message);
+		await context.refresh();
 	}
-
-	const element = h('section', {class: 'panel', 'aria-labelledby': 'verification-title'}, h('h2', {id: 'verification-title'}, 'Verification'),
-		result, progress, details, alert, h('div', {class: 'buttons verify'}, button),
+	return h('section', {class: 'panel', 'aria-labelledby': 'verification-title'}, h('h2', {id: 'verification-title'}, 'Verification'),
+		h('p', {class: 'verified', role: 'status', 'aria-live': 'polite'}, running ? 'Verifying…' : last ? h('span', {key: last.ended}, sentence(last)) : 'Not verified since the gateway started.'),
+		running ? h('p', {class: 'quiet'}, `${entries(walked)} so far`) : last && [found(last), advice(last)],
+		h('p', {class: 'alert', role: 'alert'}, context.memory.verifyError),
+		h('div', {class: 'buttons verify'}, h('button', {type: 'button', onclick: press, 'aria-describedby': 'verify-hint', 'aria-disabled': String(running)}, 'Verify now')),
 		h('p', {class: 'hint', id: 'verify-hint'}, 'Rehashes every entry in the background and checks the signatures. For a check that does not trust this gateway, run ',
 			h('code', null, 'counterfoil audit verify'), ' on another machine with your saved verifier key.'));
-
-	function stop() {
-		isStopped = true;
-		clearTimeout(timer);
-	}
-	return {element, show, stop};
 }

@@ -44,6 +44,7 @@ class Page:
         self.look()
         self.driver.get(self.url + '/healthz')
         self.driver.delete_all_cookies()
+        self.driver.execute_script('sessionStorage.clear()')
         self.driver.get_log('browser')
 
     def leave(self):
@@ -74,6 +75,14 @@ class Page:
         self.driver.get(self.url + '/')
         self.wait_for('#sign-in-key').send_keys(key)
         self.press('Sign in')
+
+    def pause_updates(self):
+        """Leaves the page's next poll unanswered. A decision still makes it load."""
+        self.driver.execute_script('''
+            const send = window.fetch;
+            window.fetch = (url, options) => (url === '/api/changes' ? new Promise(() => { window.isPaused = true; }) :
+                send(url, options));''')
+        self.wait(lambda: self.driver.execute_script('return window.isPaused'), 'a poll')
 
     # -- what is on it ---------------------------------------------------------------
 
@@ -120,6 +129,12 @@ class Page:
 
     def write(self, selector, text):
         self.wait(lambda: self.wait_for(selector).send_keys(text) or True, selector)
+
+    def value(self, selector):
+        return self.wait_for(selector).get_property('value')
+
+    def unfold(self, title):
+        self.click(lambda: next((e for e in self.all('summary') if e.text == title), None), title)
 
     def type(self, keys):
         """Sends keys to whatever has the focus."""

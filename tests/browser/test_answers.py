@@ -112,7 +112,7 @@ def test_half_typed_response_survives_a_retry_and_is_replaced(page: Page, gate: 
     page.write('textarea[name=response]', '{"id": "found-2"}')
     page.write('details[open] input[name=why]', 'a typo')
     page.press('Replace response')
-    page.wait_text('replaced the response; a typo')
+    page.wait_text('replaced the response, changing /id; a typo')
     assert shop.send(key='key-1').json() == {'id': 'found-2'}
 
 

@@ -108,8 +108,8 @@ def test_approve(page, gate, upstream):
     # The next of its kind is compared with it.
     second = ask(gate, 'approve-2', amount='99.00')
     page.wait_for(f'[data-operation="{second}"] .changes')
-    assert '3150' in page.text_of(f'[data-operation="{second}"] .changes .was')
-    assert '9900' in page.text_of(f'[data-operation="{second}"] .changes .is')
+    assert '31.50 EUR' in page.text_of(f'[data-operation="{second}"] .changes .was')
+    assert '99.00 EUR' in page.text_of(f'[data-operation="{second}"] .changes .is')
     page.shot('approval-changed')
 
 
@@ -172,6 +172,7 @@ def test_another_answer_first(page, gate, upstream):
     id = ask(gate, 'race-1')
     page.use_link()
     page.press('Approve…', id)
+    page.pause_updates()
     fingerprint = gate.operator(f'/api/approvals/{id}').json()['fingerprint']
     assert gate.operator(f'/api/approvals/{id}/deny', 'POST', {'fingerprint': fingerprint, 'why': 'no'}).status == 200
     page.press('Approve request', id)

@@ -78,7 +78,7 @@ def check_approvals(page):
     page.shot('incident-approvals')
     seen = shown_ids(page)
     while len(seen) < APPROVALS:
-        page.click(lambda: next((link for link in page.all('.pager a') if link.text == 'Older'), None), 'a next page')
+        page.click(lambda: next((link for link in page.all('.pager a') if link.text == 'Next'), None), 'a next page')
         seen |= page.wait(lambda: shown_ids(page) - seen, 'other approvals')
     assert len(seen) == APPROVALS
 

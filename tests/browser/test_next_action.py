@@ -64,7 +64,7 @@ def test_card_says_what_a_decision_sends(page: Page, gate: Gate, upstream: Upstr
     assert ('which the gateway sends at once' in page.text) == sends and 'will not send' not in page.text
     page.write('textarea[name=why]', 'the bank has nothing')
     page.press('Mark as not executed')
-    page.wait_text('The gateway sends it again now' if sends else 'It is sent only if its client retries')
+    page.wait_text('It was sent again, and succeeded' if sends else 'It is sent only if its client retries')
     if not sends:
         assert shop.made == [] and shop.send(key='key-1').status == 201
     shop.wait(first, state='completed', forwarded=2)

@@ -27,7 +27,7 @@ def test_sign_out_while_the_gateway_is_down(page: Page, gate: Gate) -> None:
     page.wait_text('You are still signed in. Cannot reach the gateway.')
     gate.restart()
     # PostgreSQL keeps the session, and with SQLite the tab notices that it has ended.
-    page.driver.execute_script('document.querySelector("#who button").click()')
+    page.driver.execute_script('document.querySelector("#who button")?.click()')
     page.write('#sign-in-key', key_of(gate, 'operator')[1] + '\n')
     page.wait_text('operator-ada')
 

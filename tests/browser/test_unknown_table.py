@@ -24,7 +24,7 @@ def test_table_shows_key_status_and_time(page, gate, upstream):
     page.open('unknown')
     page.wait_for('tbody tr')
     page.shot('unknown-table')
-    assert re.search(r'<img src=x>, ••••\s500\s[-\d]+ [:\d]+\spay\sINV-1, ••••\s502', page.text_of('tbody'))
+    assert re.search(r'<img src=x>, ••••\s500\s[-\d]+ [:\d]+ [A-Z]{3}\S*\spay\sINV-1, ••••\s502', page.text_of('tbody'))
     assert 'hunter2' not in page.driver.page_source and not page.all('main img')
     page.all('tbody a')[1].click()
     page.wait_text('All unknown outcomes')

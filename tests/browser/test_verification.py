@@ -99,9 +99,8 @@ def test_by_keyboard_and_ear(page, gate):
             .observe(document.querySelector('.verified'), {childList: true, subtree: true, characterData: true});''')
     page.type(Keys.ENTER)
     page.wait(lambda: result(page).startswith('ok'), 'the result')
-    page.driver.execute_script('document.querySelector("#published-title").dataset.old = "yes"')
-    gate.post('/v1/tickets', 'heard-1', account=AGENT, json={'title': 'b'})
-    page.wait(lambda: not page.wait_for('#published-title').get_attribute('data-old'), 'the page drawn anew')
+    id = gate.post('/v1/tickets', 'heard-1', account=AGENT, json={'title': 'b'}).operation
+    page.wait_text(id)
     assert page.focused_text == 'Verify now'
     told = page.driver.execute_script('return window.told.filter((text, i, all) => text !== all[i - 1])')
     assert [text for text in told if text.startswith('ok')] == [told[-1]], told

@@ -88,6 +88,18 @@ const struct embedded_file embedded_files[] = {
 	{"notices.js", SCRIPT, EMBED_BEGIN
 #embed "../../../console/notices.js"
 	EMBED_END},
+	{"render.js", SCRIPT, EMBED_BEGIN
+#embed "../../../console/render.js"
+	EMBED_END},
+	{"drafts.js", SCRIPT, EMBED_BEGIN
+#embed "../../../console/drafts.js"
+	EMBED_END},
+	{"form.js", SCRIPT, EMBED_BEGIN
+#embed "../../../console/form.js"
+	EMBED_END},
+	{"decisions.js", SCRIPT, EMBED_BEGIN
+#embed "../../../console/decisions.js"
+	EMBED_END},
 };
 /* clang-format on */
 

@@ -55,7 +55,7 @@ def test_pages_have_nothing_inline_and_nothing_of_others(gate):
     page = gate.admin('/').body.decode()
     assert not re.search(r'<style|<script(?![^>]*src=)| on\w+=| style=', page)
     for name in ('app.js', 'api.js', 'dom.js', 'approvals.js', 'operations.js', 'unknown.js', 'system.js', 'charts.js',
-                 'verification.js', 'contents.js'):
+                 'verification.js', 'contents.js', 'render.js', 'form.js', 'decisions.js', 'drafts.js'):
         text = gate.admin('/console/' + name).body.decode()
         assert not re.search(r'innerHTML|outerHTML|insertAdjacent|document\.write|\beval\b|new Function', text), name
         assert not [url for url in re.findall(r'https?://[^\'"`\s]+', text) if 'www.w3.org' not in url], name
