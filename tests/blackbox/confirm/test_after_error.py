@@ -100,12 +100,6 @@ def test_repeat_of_a_success_is_refused_once_with_its_result(tracker: Tracker, m
         assert tracker.is_refused(f'"id": {posts}')
 
 
-def test_new_header_does_not_pass_the_refusal(tracker: Tracker) -> None:
-    tracker.start()
-    assert tracker.post(X_Worker='1').status == 201 and tracker.is_refused(X_Worker='2')
-    assert tracker.post(X_Worker='3').status == 201
-
-
 def test_turning_it_on_or_off_keeps_the_stored_writes(tracker: Tracker, forge: Forge) -> None:
     gate = tracker.start(unique={'per': 'content'})
     assert tracker.post().status == 201

@@ -79,7 +79,8 @@ def test_unmarked_write_is_refused_once_with_what_a_scan_finds(shell: Shell, ups
     assert is_refusal(first, 'outcome-unknown') and 'HTTP 504' in text(first)
     second = post(client, forge)
     assert is_refusal(second, 'possible-repeat') and forge.posts == 1
-    assert 'since that call: "https://forge.test/1 /approve" (ID 1 in' in text(second) and '504 Too slow' in text(second)
+    assert 'since that call: "https://forge.test/1 /approve" (ID 1 in' in text(second)
+    assert '504 Too slow' in text(second)
     assert not shell.ask('op', 'list', '--needs-operator')['operations']
     assert 'tool_call' in [each['unblocked_by'] for each in shell.ask('op', 'list', '--state', 'unknown')['operations']]
     assert not post(client, forge).get('isError') and forge.posts == 2

@@ -186,6 +186,7 @@ static bool needs_refusal(const struct submission *write, const struct submissio
 {
 	if (!confirms(write->action) || write->action->for_ms || !write->executed ||
 	    !has_same_key(write, request, how) ||
+	    (how == CERTAINLY && has_other_fingerprint(write, request, POSSIBLY)) ||
 	    is_other_caller(write, request, how == CERTAINLY ? POSSIBLY : CERTAINLY))
 		return false;
 	for_each_submission (each) {
@@ -227,9 +228,8 @@ void content_check_refusal(const struct submission *request)
 {
 	const struct submission *write = submission_after(request->text, "effect-");
 
-	for_each_submission (each) { /* its response is too large, or withheld */
-		if (!write && has_same_key(each, request, POSSIBLY) &&
-		    (each->may_lack_response || has_other_fingerprint(each, request, POSSIBLY)))
+	for_each_submission (each) { /* a response that was too large to store is not quoted */
+		if (!write && each->may_lack_response && has_same_key(each, request, POSSIBLY))
 			return;
 	}
 	if (!write || request->is_success || request->arrivals)

@@ -47,7 +47,7 @@ static const struct row {
 	{BUSINESS,    W(DENIED),    SAME_CONTENT,      0,               RETRY_BLOCKED},
 	{BUSINESS,    W(FAILED),    R(IDENTICAL),      IF_UNREPORTED,   RETRY_REPORT_FAILURE},
 	{BUSINESS,    RETRYABLE,    NOT_OWN,           0,               RETRY_SEND},
-	{BUSINESS,    DONE,         SAME_CALLER,       IF_RECENT,       RETRY_POSSIBLE_REPEAT},
+	{BUSINESS,    DONE,         R(IDENTICAL),      IF_RECENT,       RETRY_POSSIBLE_REPEAT},
 	{BUSINESS,    DONE,         NOT_OWN,           IF_RECENT,       RETRY_SEND},
 
 	/* After `hold` it is free too, but a model is first told that its write is unknown. */
