@@ -161,6 +161,7 @@ static void save_document(const struct run_record *run, const struct store_admin
 	if (run->write_count) {
 		json_put_integer(&json, "write_count", run->write_count);
 		json_put_integer(&json, "replay_count", run->replay_count);
+		json_put_integer(&json, "refusal_count", run->refusal_count);
 	}
 	if (run->has_jobs)
 		json_put_boolean(&json, "has_jobs", true);

@@ -24,6 +24,8 @@ struct run_counters {
 	atomic_ullong replayed, failed; /* of the answered ones; failed: with a gateway error */
 	atomic_ullong unapproved;	/* of the answered ones: they await approval */
 	atomic_ullong stopped;		/* of the failed ones: held or blocked retries */
+	atomic_ullong refused;		/* of the failed ones: neither sent, queued nor held */
+	atomic_ullong declined;		/* of the answered ones: the upstream refused them */
 };
 
 /* Where a client asked to go. */

@@ -129,7 +129,9 @@ struct report_place {
 	char operation[REPORT_OPERATION_SIZE]; /* on a shared endpoint; or empty */
 };
 
-/* What an item's note quotes from a request or response. A stored report leaves that out. */
+#define REPORT_KEY_PREFIX "Its business key is "
+
+/* What an item's note quotes from a request or response. A stored report leaves out errors. */
 enum report_quote : uint8_t {
 	QUOTE_NONE,
 	QUOTE_KEY,   /* a business key, before quote_edge */
@@ -305,13 +307,19 @@ struct report_lines {
 /* Any thread or process. Leaves out writes in flight unless `has_ended`. */
 void run_report_read(const struct run_report *report, bool has_ended, struct report_lines *out);
 
+/* Whether it is about retries that only had to wait for their write. */
+bool report_is_wait(const struct report_item *line);
+
 /* Whether a more specific line says the same as this one of `shown`. A text report omits it. */
 bool run_report_is_redundant(const struct run_report *report, const struct report_lines *shown,
 			     const struct report_item *line);
 
 /* report_text.c: these write plain text. */
 
-const char *report_kind_name(enum report_kind kind);
+struct json_value;
+
+/* Of a line that report_write_members() wrote. */
+enum report_kind report_kind_of(const struct json_value *line);
 
 /* What happened, as a phrase that follows the request. */
 void report_write_event(const struct report_item *line, struct buf *out);

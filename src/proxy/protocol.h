@@ -15,6 +15,7 @@
 #include "attach/record.h"
 #include "gate/interception.h"
 #include "gate/report/coverage.h"
+#include "gate/report/run_figures.h"
 #include "net/addresses.h"
 #include "proxy/egress.h"
 
@@ -70,6 +71,7 @@ struct run_shared {
 
 	/* The gateway writes these. */
 	struct run_counters counters;
+	struct run_figures stored; /* as of the last RUN_ASK_REPORT */
 	struct run_report report;
 	struct report_unlisted unlisted;
 	struct run_coverage coverage;

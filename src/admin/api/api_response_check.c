@@ -11,7 +11,6 @@
 #include "core/rules/tool_call.h"
 #include "gate/upstream/forward.h"
 
-enum { OWNERS_MAX = 16 };
 enum { PAGES_MAX = 5, NAMES_SHOWN = 5, MEMBERS_MAX = 256, DECODED_MAX = 1024 * 1024 };
 
 struct response_check {
@@ -138,18 +137,20 @@ void api_check_response(struct api_call *call, const struct store_operation *wri
 	ask_page(call, (struct operation_id){0});
 }
 
+/* Accounts may number their IDs apart, so only a person, who can confirm, is told of another's. */
 void api_list_owners(struct api_call *call, const struct store_operation *write,
 		     const struct decision *decision, struct arena *mem, store_done done)
 {
+	bool is_wide = !decision->stores_no_id && (decision->is_dry_run || decision->is_confirmed);
+
 	call->command = (struct store_command){
 		.kind = STORE_LIST,
-		.page = {.limit = OWNERS_MAX, .filter_account = api_scope(call)},
-		.list.filter_reference = decision->result_id};
-	if (decision->stores_no_id) {
-		call->command.page = (struct store_page){write->account, .limit = STORE_LIST_MAX};
-		call->command.list =
-			(struct store_list){.filter_action = write->action, .with_responses = true};
-	}
+		.page = {is_wide ? api_scope(call) : write->account, .limit = STORE_LIST_MAX},
+		.list.with_responses = decision->stores_no_id};
+	if (decision->stores_no_id)
+		call->command.list.filter_action = write->action;
+	else
+		call->command.list.filter_reference = decision->result_id;
 	arena_init(mem, INT32_MAX); /* the store limits the page */
 	api_ask_in(call, mem, done);
 }

@@ -1,10 +1,11 @@
 /* Lists agent runs, newest first. attach/record.c writes the documents. */
 #include "admin/api/api.h"
 
-#include "admin/api/run_writes.h"
 #include "base/shell_word.h"
 #include "gate/peers/peers.h"
 #include "gate/query.h"
+#include "gate/report/run_figures.h"
+#include "gate/run_report.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -20,7 +21,10 @@ struct listed_run {
 	struct str position; /* in the list; the ID of a local run */
 	const struct store_document *stored;
 	struct json_value *document;
-	struct run_totals totals;
+	struct run_figures figures;
+	int64_t duplicates;				/* writes that repeated an executed one */
+	bool has_more_duplicates, has_more, is_trimmed; /* an operation has dropped old attempts */
+	struct json_value notes, *noted[REPORT_LINES_MAX]; /* the lines that need no attention */
 };
 
 struct listing {
@@ -29,6 +33,8 @@ struct listing {
 	struct live_gateways live; /* empty with SQLite, where no other gateway can be running */
 	struct listed_run runs[STORE_LIST_MAX + 1]; /* one may fall off the page */
 	size_t count, counted;
+	size_t reviewed, kept; /* lines of the run that is being counted */
+	struct arena step;
 	bool has_more;
 	char data[PATH_MAX]; /* the data directory; empty if the caller must not learn it */
 	int further_pages;
@@ -69,22 +75,61 @@ static void copy_member(struct json_writer *json, const struct json_value *run, 
 	json_tree(json, value, mem);
 }
 
-static void write_totals(struct json_writer *json, const struct run_totals *totals)
+static void write_figures(struct json_writer *json, const struct listed_run *run)
 {
+	const struct run_figures *figures = &run->figures;
+	struct buf line;
+
+	buf_init(&line, API_BODY_MAX);
+	run_figures_write(figures, "still in flight", &line);
+	json_pair(json, "summary", buf_str(&line));
+	buf_fini(&line);
 	json_put_object(json, "counts");
-	json_put_integer(json, "writes", totals->writes);
-	json_put_integer(json, "replayed", totals->replayed);
-	json_put_integer(json, "held", totals->held);
-	json_put_integer(json, "unknown", totals->unknown);
-	if (totals->unlisted)
-		json_put_integer(json, "unlisted", totals->unlisted);
-	if (totals->duplicates || totals->has_more_duplicates) {
-		json_put_integer(json, "duplicates", totals->duplicates);
-		json_put_boolean(json, "duplicates_partial", totals->has_more_duplicates);
+	json_put_integer(json, "writes", figures->writes);
+	json_put_integer(json, "made", figures->made);
+	json_put_integer(json, "replayed", figures->replayed);
+	json_put_integer(json, "held", figures->held);
+	json_put_integer(json, "refused", figures->refused);
+	json_put_integer(json, "failed", figures->failed);
+	json_put_integer(json, "open", run_figures_open(figures));
+	json_put_integer(json, "unknown", figures->unknown);
+	if (figures->unlisted)
+		json_put_integer(json, "unlisted", figures->unlisted);
+	if (run->duplicates || run->has_more_duplicates) {
+		json_put_integer(json, "duplicates", run->duplicates);
+		json_put_boolean(json, "duplicates_partial", run->has_more_duplicates);
 	}
 	json_put_boolean(json, "truncated",
-			 totals->has_more || totals->is_trimmed || totals->has_jobs);
+			 run->has_more || run->is_trimmed ||
+				 json_member(run->document, STR("has_jobs")));
 	json_close_object(json);
+}
+
+static int compare_times(const void *left, const void *right)
+{
+	const struct store_request_row *one = left, *other = right;
+	int order = memcmp(&one->id, &other->id, sizeof(one->id));
+
+	if (one->at_ms != other->at_ms)
+		return one->at_ms < other->at_ms ? -1 : 1;
+	return order ? order : (one->number > other->number) - (one->number < other->number);
+}
+
+static void write_rows(struct json_writer *json, struct store_requests *writes)
+{
+	qsort(writes->rows, writes->count, sizeof(*writes->rows), compare_times);
+	json_put_array(json, "writes");
+	for (size_t i = 0; i < writes->count; i++) {
+		const struct store_request_row *row = &writes->rows[i];
+
+		json_open_object(json);
+		json_put_time(json, "at", row->at_ms);
+		operation_id_json(json, "operation", &row->id);
+		json_pair(json, "outcome", str_from(outcome_name(row->outcome)));
+		json_put_boolean(json, "held", row->is_held);
+		json_close_object(json);
+	}
+	json_close_array(json);
 }
 
 static void write_run(struct json_writer *json, struct api_call *call,
@@ -102,15 +147,15 @@ static void write_run(struct json_writer *json, struct api_call *call,
 	json_pair(json, "state", str_from(state_of(call, run)));
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
 		json_put_text(json, names[i], json_member_str(run, names[i]));
-	copy_member(json, run, "attention", call->command.mem);
-	copy_member(json, run, "replayed", call->command.mem);
-	if (listed->totals.has_jobs)
-		copy_member(json, run, "has_jobs", call->command.mem);
-	write_totals(json, &listed->totals);
-	if (listing->id.len) {
-		json_name(json, "writes");
-		run_writes_json(json, &listing->listed);
-	}
+	copy_member(json, run, "attention", &call->exchange->mem);
+	copy_member(json, run, "replayed", &call->exchange->mem);
+	json_name(json, "notes");
+	json_tree(json, listed->notes.array.count ? &listed->notes : NULL, &call->exchange->mem);
+	if (json_member(run, STR("has_jobs")))
+		json_put_boolean(json, "has_jobs", true);
+	write_figures(json, listed);
+	if (listing->id.len)
+		write_rows(json, &listing->listed);
 	json_close_object(json);
 }
 
@@ -161,7 +206,7 @@ static void complete_commands(struct api_call *call, const struct json_value *li
 
 		if (next && next->type == JSON_STRING)
 			next->string =
-				with_data_option(next->string, listing->data, call->command.mem);
+				with_data_option(next->string, listing->data, &call->exchange->mem);
 	}
 }
 
@@ -178,36 +223,116 @@ static void keep_rows(struct store_requests *listed, const struct store_requests
 	}
 }
 
+static void review_next(struct api_call *call);
+
+static bool may_be_open(const struct listed_run *run)
+{
+	return run->has_more || run->figures.is_partial || run_figures_open(&run->figures);
+}
+
+static void hide_key(const struct api_call *call, struct json_value *line)
+{
+	struct json_value *key = json_member(line, STR("business_key")),
+			  *next = json_member(line, STR("next"));
+
+	if (!key || api_viewer(call) != VIEWER_AUDITOR)
+		return;
+	next->string =
+		str_from_index(next->string, strlen(REPORT_KEY_PREFIX ". ") + key->string.len);
+	key->type = JSON_NULL;
+}
+
+/* A line names only its newest write, so one of several stays while any may be open. */
+static void reviewed(struct store_command *find)
+{
+	struct api_call *call = api_call_of(find);
+	struct listing *listing = call->state;
+	const struct listed_run *run = &listing->runs[listing->counted];
+	struct json_value **lines = json_at(run->document, STR("/attention/items"))->array.items;
+	struct json_value *line = lines[listing->reviewed++];
+
+	api_find_obstacles(call);
+	if (find->result != 0 ||
+	    api_review_line(call, line, run->id,
+			    strcmp(state_of(call, run->document), "open") != 0) ||
+	    (json_member_integer(line, "count", 0) > 1 && report_kind_of(line) != REPORT_REFUSED &&
+	     may_be_open(run)))
+		lines[listing->kept++] = line;
+	arena_fini(&listing->step);
+	review_next(call);
+}
+
+static void review_next(struct api_call *call)
+{
+	struct listing *listing = call->state;
+	struct listed_run *run = &listing->runs[listing->counted];
+	struct json_value *attention = json_member(run->document, STR("attention"));
+	struct json_value *items = json_member(attention, STR("items"));
+
+	for (; items && listing->reviewed < items->array.count; listing->reviewed++) {
+		struct json_value *line = items->array.items[listing->reviewed];
+
+		call->command = (struct store_command){.kind = STORE_FIND, .find.by_id = true};
+		if (operation_id_read(json_member_str(line, "operation"),
+				      &call->command.operation.id)) {
+			arena_init(&listing->step, INT32_MAX); /* for one stored operation */
+			api_ask_in(call, &listing->step, reviewed);
+			return;
+		}
+		hide_key(call, line);
+		if (str_equal(json_member_str(line, "kind"), STR("unmatched")) &&
+		    run->notes.array.count < REPORT_LINES_MAX)
+			run->noted[run->notes.array.count++] = line;
+		else
+			items->array.items[listing->kept++] = line;
+	}
+	if (items)
+		items->array.count = listing->kept;
+	if (items && !listing->kept &&
+	    !(json_member_integer(attention, "omitted", 0) && may_be_open(run)))
+		attention->type = JSON_NULL;
+	complete_commands(call, items);
+	complete_commands(call, json_member(run->document, STR("replayed")));
+	listing->counted++;
+	listing->reviewed = listing->kept = 0;
+	count_next(call);
+}
+
 static void counted(struct store_command *command)
 {
 	struct api_call *call = api_call_of(command);
 	struct listing *listing = call->state;
 	struct listed_run *run = &listing->runs[listing->counted];
-	struct json_value *attention = json_member(run->document, STR("attention"));
-	bool is_open = strcmp(state_of(call, run->document), "open") == 0;
+	struct store_requests page = command->requests;
+	uint64_t writes = (uint64_t)json_member_integer(run->document, "write_count", 0);
+	uint64_t refused = (uint64_t)json_member_integer(run->document, "refusal_count", 0);
 
 	if (api_failed(call, NULL))
 		return;
-	run_writes_count(&command->requests, &run->totals);
-	keep_rows(&listing->listed, &command->requests);
-	if (run->totals.has_more && listing->further_pages++ < FURTHER_PAGES_MAX) {
-		struct store_requests next = command->requests;
-
-		next.after = next.rows[next.count - 1];
+	run_figures_count(&run->figures, &page);
+	keep_rows(&listing->listed, &page);
+	run->duplicates += (int64_t)page.duplicate_count;
+	run->has_more_duplicates |= page.has_more_duplicates;
+	run->has_more = page.count == STORE_REQUESTS_MAX;
+	for (size_t i = 0; i < page.count; i++)
+		run->is_trimmed |= !writes && page.rows[i].number > STORE_HISTORY_MAX;
+	if (run->has_more && listing->further_pages++ < FURTHER_PAGES_MAX) {
+		page.after = page.rows[page.count - 1];
 		call->command =
 			(struct store_command){.kind = STORE_REQUESTS,
 					       .spans_accounts = call->caller.has_all_accounts,
-					       .requests = next};
+					       .requests = page};
 		api_ask(call, counted);
 		return;
 	}
-	listing->counted++;
-	run->totals.has_jobs = json_member(run->document, STR("has_jobs")) != NULL;
-	run_writes_add_trimmed(run->document, &run->totals);
-	run_writes_update_report(&listing->listed, &run->totals, is_open, attention);
-	complete_commands(call, json_member(attention, STR("items")));
-	complete_commands(call, json_member(run->document, STR("replayed")));
-	count_next(call);
+	run_figures_complete(&run->figures,
+			     &(struct run_counters){.writes = writes,
+						    .answered = writes,
+						    .refused = refused,
+						    .replayed = (uint64_t)json_member_integer(
+							    run->document, "replay_count", 0)});
+	run->notes = (struct json_value){.type = JSON_ARRAY, .array.items = run->noted};
+	review_next(call);
 }
 
 /* One command for each page, so that writes never wait for more than one. */

@@ -86,7 +86,7 @@ static void judge_hit(struct api_call *call, struct str response)
 	const struct settings *settings = gate_settings_of(call->admin->gate, write);
 	const struct action *action = operation_action(settings, write);
 	const struct json_value text = {.type = JSON_STRING, .string = response};
-	struct decision decision = {.response = &text};
+	struct decision decision = {.response = &text, .is_dry_run = true};
 	struct arena *mem = &state->mem;
 	struct hit hit = {0};
 	struct buf preview;

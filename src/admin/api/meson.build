@@ -23,6 +23,6 @@ sources += files(
   'decision.c',
   'filter.c',
   'locks_json.c',
-  'run_writes.c',
+  'run_attention.c',
   'search.c',
   'supplied_response.c')

@@ -123,7 +123,7 @@ static void write_body(struct admin_client *client, const char *why, bool was_sh
 	json_pair(&writer, "fingerprint",
 		  op_member_text(client->json, "fingerprint", &client->mem));
 	json_pair(&writer, "question", op_member_text(client->json, "question", &client->mem));
-	if (was_shown && revision.len)
+	if (was_shown)
 		json_pair(&writer, "revision", revision);
 	if (why)
 		json_put_c_text(&writer, "why", why);

@@ -44,20 +44,10 @@ static int read_write(struct question *question)
 			      STR(""));
 }
 
-static size_t count_decisions(const struct json_value *write)
-{
-	const struct json_value *attempts = op_member(write, "attempts");
-	size_t count = 0;
-
-	for (size_t i = 0; i < op_count(attempts); i++)
-		count += op_is(attempts->array.items[i], "by", "operator");
-	return count;
-}
-
 /* Another operator, a probe or a retry may have ended the write while this operator was reading. */
 static bool report_change(struct question *question)
 {
-	const struct json_value *write;
+	const struct json_value *write, *attempts;
 	bool is_by_operator;
 	struct str state;
 
@@ -65,8 +55,9 @@ static bool report_change(struct question *question)
 		return false;
 	write = question->prompt->client->json;
 	state = json_member_str(write, "state");
-	is_by_operator = count_decisions(write) > count_decisions(question->write) &&
-			 op_member(write, "decided_by");
+	attempts = op_member(write, "attempts");
+	is_by_operator = op_count(attempts) && op_member(write, "decided_by") &&
+			 op_is(attempts->array.items[op_count(attempts) - 1], "by", "operator");
 	if (str_equal(json_member_str(write, "revision"),
 		      json_member_str(question->write, "revision")))
 		return false;
@@ -104,9 +95,7 @@ static void begin(struct question *question)
 	buf_clear(&question->body);
 	json_writer_init(&question->json, &question->body);
 	json_open_object(&question->json);
-	if (op_member(question->write, "revision"))
-		json_pair(&question->json, "revision",
-			  json_member_str(question->write, "revision"));
+	json_pair(&question->json, "revision", json_member_str(question->write, "revision"));
 }
 
 static void begin_resolution(struct question *question, bool has_happened, bool may_retry)
@@ -114,11 +103,6 @@ static void begin_resolution(struct question *question, bool has_happened, bool 
 	begin(question);
 	json_put_boolean(&question->json, "happened", has_happened);
 	json_put_boolean(&question->json, "retry", may_retry);
-	if (op_is(question->write, "state", "unknown") ||
-	    resolve_view_offers(question->write, STR("add"))) {
-		json_put_integer(&question->json, "epoch",
-				 op_member_number(question->write, "epoch"));
-	}
 }
 
 /* Without a `why`, it asks for one, which also confirms the answer. */

@@ -29,18 +29,21 @@ enum { HOSTS_SHOWN = 40 };
 
 #define INDENT "  "
 
-static void print_counts(const struct link *link);
+static void print_counts(const struct link *link, struct str remote);
 static void print_report(const struct link *link, const char *data);
 static void print_coverage(struct proxy_listener *listener, bool has_unmatched);
 static void print_hosts(struct proxy_listener *listener, bool has_file, struct str unmatched);
 
 void run_summary_review(struct link *link)
 {
+	const struct run_counters *counted = &link->shared->counters;
 	struct operation_id unused;
 	size_t position = 0;
 
 	if (link->attach.fd >= 0 && !attach_await(link->attach.fd, 0) &&
-	    run_report_next_unknown(&link->shared->report, &position, &unused))
+	    (link->shared->stored.writes || counted->failed || counted->declined ||
+	     counted->answered < counted->writes ||
+	     run_report_next_unknown(&link->shared->report, &position, &unused)))
 		(void)link_ask(link, &(struct run_handover){0}, RUN_ASK_REPORT);
 }
 
@@ -52,6 +55,8 @@ static void count_wrappers(struct run_wrappers *wrappers, struct run_counters *s
 
 		run_summary_review(link);
 		sum->stopped += own->stopped;
+		sum->refused += own->refused;
+		sum->declined += own->declined;
 		sum->failed += own->failed;
 		sum->replayed += own->replayed;
 		sum->answered += own->answered;
@@ -80,7 +85,7 @@ void run_summary_print(struct proxy_listener *listener, struct run_wrappers *wra
 	has_unmatched = run_coverage_report(listener, &brief);
 	run_summary_review(listener->link);
 	count_wrappers(wrappers, &link->shared->counters);
-	print_counts(link);
+	print_counts(link, STR(""));
 	if (strcmp(task->run, link->shared->id) == 0 && link->shared->task_age) /* not nested */
 		fprintf(stderr, "  Task %s is %s.\n", task->id,
 			link->shared->task_age == TASK_AGE_NEW ? "new to this store" : "resumed");
@@ -94,37 +99,25 @@ void run_summary_print(struct proxy_listener *listener, struct run_wrappers *wra
 	buf_fini(&brief);
 }
 
-static void add_count(struct buf *line, unsigned long long count, const char *what)
-{
-	if (count)
-		buf_printf(line, ", %llu %s", count, what);
-}
-
-static void print_counts(const struct link *link)
+/* `remote` is the line of a central gateway, if that counts everything. */
+static void print_counts(const struct link *link, struct str remote)
 {
 	struct run_shared *shared = link->shared;
-	struct run_counters *counters = &shared->counters;
-	/* Read in this order, no difference is negative while writes finish. */
-	unsigned long long stopped = counters->stopped, failed = counters->failed;
-	unsigned long long answered = counters->answered, writes = counters->writes;
+	struct run_figures figures = shared->stored;
+	bool has_stopped =
+		link->attach_count &&
+		(link->attach.fd < 0 || attach_await(link->attach.fd, 0) || link->attach_count > 1);
 	struct buf line;
 
 	buf_init(&line, SUMMARY_MAX);
-	buf_printf(&line, "%llu write%s", writes, writes == 1 ? "" : "s");
-	add_count(&line, counters->replayed, "replayed");
-	add_count(&line,
-		  counters->unapproved + run_report_count(&shared->report, REPORT_UNAPPROVED),
-		  "awaiting approval");
-	add_count(&line, stopped, "held");
-	add_count(&line, failed > stopped ? failed - stopped : 0, "with a gateway error");
-	add_count(&line, writes > answered ? writes - answered : 0,
-		  link->attach_count && (link->attach.fd < 0 || attach_await(link->attach.fd, 0) ||
-					 link->attach_count > 1)
-			  ? "unfinished after the gateway stopped"
-			  : "still in flight");
-	if (!counters->requests && !writes)
-		buf_append_str(&line, STR("; no request was intercepted"));
-	command_message("%s: %.*s", shared->id, STR_ARG(buf_str(&line)));
+	shared->counters.unapproved += run_report_count(&shared->report, REPORT_UNAPPROVED);
+	run_figures_complete(&figures, &shared->counters);
+	run_figures_write(&figures,
+			  has_stopped ? "unfinished after the gateway stopped" : "still in flight",
+			  &line);
+	command_message(
+		"%s: %.*s%s", shared->id, STR_ARG(remote.len ? remote : buf_str(&line)),
+		shared->counters.requests || figures.writes ? "" : "; no request was intercepted");
 	buf_fini(&line);
 }
 
@@ -370,7 +363,9 @@ static void print_remote_report(struct link *link, struct run_wrappers *wrappers
 	counters->unapproved = count_in(report, "unapproved");
 	counters->stopped = count_in(report, "stopped");
 	count_wrappers(wrappers, counters);
-	print_counts(link);
+	print_counts(link, counters->writes == count_in(report, "writes")
+				   ? json_member_str(report, "summary")
+				   : STR(""));
 	has_rows = print_remote_lines(json_member(report, STR("replays")));
 	if (print_remote_lines(json_member(report, STR("attention"))) || has_rows)
 		fprintf(stderr, INDENT "On the gateway, see `counterfoil op list --run %s`\n",

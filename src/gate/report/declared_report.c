@@ -88,7 +88,7 @@ static void report_rejection(const struct request *request, const struct report_
 	struct str key = declared_capped_key(request), quote = {0};
 
 	if (key.len && problem.detail)
-		quote = arena_printf(request->mem, "Its business key is %.*s. ", STR_ARG(key));
+		quote = arena_printf(request->mem, REPORT_KEY_PREFIX "%.*s. ", STR_ARG(key));
 	if (quote.at && quote.len < REPORT_NOTE_SIZE && has_room_for_key(report, quote)) {
 		report_set_note(&line,
 				arena_printf(request->mem, "%s%s", quote.at, problem.detail));
@@ -371,13 +371,9 @@ void declared_drop_error_quotes(struct report_lines *shown)
 		struct str note = report_note(line), start = str_cut(note, line->quote_edge);
 		char text[2 * REPORT_NOTE_SIZE];
 
-		if (!line->quote || !note.len)
+		if (line->quote != QUOTE_ERROR || !note.len)
 			continue;
-		if (line->quote == QUOTE_KEY)
-			snprintf(text, sizeof(text), "%.*s",
-				 STR_ARG(str_from_index(note, start.len)));
-		else
-			snprintf(text, sizeof(text), "%.*s\"TEXT\"}]`", STR_ARG(start));
+		snprintf(text, sizeof(text), "%.*s\"TEXT\"}]`", STR_ARG(start));
 		line->note[0] = '\0';
 		report_set_note(line, str_from(text));
 	}

@@ -226,10 +226,17 @@ void intercepted_count(struct request *request, struct run_counters *counters)
 		return;
 	/* The report's lines count the writes that await approval. */
 	if (!request->result.has_operation || request->result.state != STATE_AWAITING_APPROVAL) {
-		if (request->result.problem.problem)
+		enum problem problem = request->result.problem.problem;
+
+		if (problem)
 			atomic_fetch_add(&counters->failed, 1);
 		else if (request->result.is_replay)
 			atomic_fetch_add(&counters->replayed, 1);
+		else if (request->result.state == STATE_FAILED)
+			atomic_fetch_add(&counters->declined, 1);
+		if (problem && problem != PROBLEM_OPERATION_QUEUED &&
+		    !request_owns_write(request) && !is_stopped_retry(request))
+			atomic_fetch_add(&counters->refused, 1);
 	}
 	if (is_stopped_retry(request))
 		atomic_fetch_add(&counters->stopped, 1);

@@ -11,6 +11,7 @@ sources += files(
   'replay_text.c',
   'report_place.c',
   'report_text.c',
+  'run_figures.c',
   'run_report.c',
   'sending_text.c',
   'undeclared.c',

@@ -70,6 +70,7 @@ static void tell(struct recording *recording)
 	if (run && !may_have_run)
 		undeclared_remove(&run->history->undeclared, recording->digest);
 	if (run) {
+		run->counters->declined += !may_have_run;
 		run->counters->answered++;
 		adoption_drop(&run->adoption);
 	}

@@ -185,9 +185,15 @@ static const struct cause *cause_of(const struct report_item *line)
 	return &causes[is_known ? line->detail : DETAIL_NOT_STARTED];
 }
 
-const char *report_kind_name(enum report_kind kind)
+enum report_kind report_kind_of(const struct json_value *line)
 {
-	return kinds[kind].name;
+	enum report_kind kind = REPORT_KINDS - 1;
+
+	while (kind && (!str_equal(json_member_str(line, "kind"), str_from(kinds[kind].name)) ||
+			(kinds[kind].reason && !str_equal(json_member_str(line, "reason"),
+							  str_from(kinds[kind].reason)))))
+		kind--;
+	return kind;
 }
 
 void report_write_event(const struct report_item *line, struct buf *out)
@@ -365,7 +371,7 @@ void report_write_members(struct json_writer *json, const struct report_item *li
 
 	if (!operation_id_equal(&line->id, &(struct operation_id){0}))
 		operation_id_write(&line->id, id);
-	json_pair(json, "kind", str_from(report_kind_name(line->kind)));
+	json_pair(json, "kind", str_from(kinds[line->kind].name));
 	json_put_integer(json, "count", (int64_t)line->count);
 	json_put_text(json, "method", str_from(line->place.method));
 	json_pair(json, "host", str_from(line->place.host));
@@ -381,6 +387,10 @@ void report_write_members(struct json_writer *json, const struct report_item *li
 		json_pair(json, "reason", str_from(cause_of(line)->name));
 	else if (kinds[line->kind].reason)
 		json_pair(json, "reason", str_from(kinds[line->kind].reason));
+	if (line->quote == QUOTE_KEY && line->quote_edge > 2)
+		json_pair(json, "business_key",
+			  str_after(str_cut(report_note(line), line->quote_edge - 2U),
+				    STR(REPORT_KEY_PREFIX)));
 	report_write_sending_json(json, line);
 	buf_init(&text, TEXT_MAX);
 	report_write_event(line, &text);

@@ -569,6 +569,12 @@ static bool has_tolerated_line(const struct report_lines *shown, const struct re
 	return false;
 }
 
+bool report_is_wait(const struct report_item *line)
+{
+	return name_is_among(str_from(line->problem),
+			     "outcome-unknown approval-pending operation-running operation-queued");
+}
+
 bool run_report_is_redundant(const struct run_report *report, const struct report_lines *shown,
 			     const struct report_item *line)
 {
@@ -578,10 +584,7 @@ bool run_report_is_redundant(const struct run_report *report, const struct repor
 
 	/* The write that a retry waited for has its own line until a client gets its result. */
 	if (line->kind == REPORT_REFUSED)
-		return name_is_among(str_from(line->problem),
-				     "outcome-unknown approval-pending operation-running "
-				     "operation-queued") &&
-		       run_report_find(report, &line->id);
+		return report_is_wait(line) && run_report_find(report, &line->id);
 	if (line->kind == REPORT_CONTENT_REPEAT)
 		return has_tolerated_line(shown, line);
 	if (line->kind != REPORT_REPLAYED || report_note(line).len)

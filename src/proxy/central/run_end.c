@@ -13,6 +13,7 @@
 #include "gate/report/declared_report.h"
 #include "gate/report/open_writes.h"
 #include "gate/report/remote_report.h"
+#include "gate/report/run_figures.h"
 #include "proxy/central/central.h"
 #include "proxy/central/sessions.h"
 
@@ -43,6 +44,7 @@ struct ending {
 	size_t stored_count, described, reviewed;
 	struct store_request_row rows[STORE_REQUESTS_MAX];
 	struct central_tally tally;
+	struct run_figures figures;
 };
 
 static void go(struct ending *it, struct station *station, void (*then)(struct loop_post *))
@@ -77,6 +79,7 @@ static void write_report(struct ending *it)
 	struct report_lines shown;
 	struct json_writer json;
 
+	run_figures_complete(&it->figures, sum);
 	run_report_read(&it->tally.report, true, &shown);
 	declared_drop_error_quotes(&shown);
 	json_writer_init(&json, &it->body);
@@ -90,9 +93,11 @@ static void write_report(struct ending *it)
 	buf_printf(&it->body,
 		   "{\"partial\":%d,\"requests\":%llu,\"writes\":%llu,\"answered\":%llu,"
 		   "\"replayed\":%llu,"
-		   "\"failed\":%llu,\"unapproved\":%llu,\"stopped\":%llu,",
+		   "\"failed\":%llu,\"unapproved\":%llu,\"stopped\":%llu,\"summary\":\"",
 		   it->is_partial, sum->requests + it->is_partial, sum->writes, sum->answered,
 		   sum->replayed, sum->failed, sum->unapproved, sum->stopped);
+	run_figures_write(&it->figures, "still in flight", &it->body);
+	buf_append_str(&it->body, STR("\","));
 	json_writer_init(&json, &it->body);
 	json_put_integer(&json, "version", 2);
 	json_name(&json, "replays");
@@ -178,15 +183,6 @@ static void describe_next(struct store_command *command)
 	review_next(it);
 }
 
-static void count_row(const struct store_request_row *row, struct run_counters *sum)
-{
-	sum->writes++;
-	sum->answered += row->is_held || row->state != STATE_RUNNING;
-	sum->replayed += outcome_is_replay(row->outcome) && !row->is_refused;
-	sum->stopped += row->is_held;
-	sum->failed += row->is_held || row->is_refused || row->outcome >= OUTCOME_CONFLICT;
-}
-
 /* Takes the run's last attempt of an operation. */
 static void list_row(struct ending *it, const struct store_request_row *row)
 {
@@ -223,9 +219,17 @@ static void on_page(struct store_command *command)
 		finish(it);
 		return;
 	}
+	run_figures_count(&it->figures, page);
+	if (it->is_partial)
+		it->tally.counters = (struct run_counters){
+			.writes = (uint64_t)it->figures.writes,
+			.answered = (uint64_t)(it->figures.writes - it->figures.running),
+			.replayed = (uint64_t)it->figures.replayed,
+			.stopped = (uint64_t)it->figures.held,
+			.unapproved = it->tally.counters.unapproved,
+			.failed = (uint64_t)(it->figures.held + it->figures.refused +
+					     it->figures.errors)};
 	for (size_t i = 0; i < page->count; i++) {
-		if (it->is_partial)
-			count_row(&page->rows[i], &it->tally.counters);
 		if (!operation_id_equal(&page->rows[i].id, &page->after.id))
 			list_row(it, &page->rows[i]);
 		page->after = page->rows[i];

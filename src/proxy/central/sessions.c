@@ -296,6 +296,8 @@ struct worker *central_sessions_tally(struct central *central, const struct work
 		sum->counters.failed += session->counters.failed;
 		sum->counters.unapproved += session->counters.unapproved;
 		sum->counters.stopped += session->counters.stopped;
+		sum->counters.refused += session->counters.refused;
+		sum->counters.declined += session->counters.declined;
 		sum->report.dropped += session->report.dropped + session->report.dropped_finishing;
 	}
 	for (size_t i = 0; session && i < session->report.used; i++) {
@@ -319,6 +321,7 @@ void central_sessions_record_end(struct central *central, const struct central_a
 	run.has_jobs = tally->has_jobs;
 	run.write_count = (uint32_t)tally->counters.writes;
 	run.replay_count = (uint32_t)tally->counters.replayed;
+	run.refusal_count = (uint32_t)tally->counters.refused;
 	buf_init(&run.report, STORE_DOCUMENT_VALUE_MAX);
 	buf_append_str(&run.report, attention);
 	run_record_save_remote(run);

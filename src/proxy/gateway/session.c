@@ -36,6 +36,7 @@ struct run_session {
 	struct loop_timer saving;	/* of the report, for the console */
 	struct report_unlisted recount; /* so far, during a review */
 	unsigned recounted;		/* the report's dropped_finishing at its start */
+	struct run_figures figures;	/* so far, during a review */
 	bool is_reviewing, is_recounting, has_ended;
 	bool has_request[HOST_SLOTS]; /* by the digest of host and port */
 	struct tls_context *tls;      /* NULL until a connection needs it */
@@ -55,10 +56,12 @@ struct lookup {
 	struct arena mem;
 	struct run_session *session;
 	struct generation *generation; /* held, so that shutdown waits */
+	struct store_request_row rows[];
 };
 
 static void session_drop(struct run_session *session);
 static void continue_review(struct run_session *session);
+static void continue_count(struct run_session *session, const struct store_command *page);
 static void continue_recount(struct run_session *session, const struct store_command *page);
 
 static void save_report(struct run_session *session)
@@ -98,7 +101,9 @@ static void on_found(struct store_command *command)
 	struct run_session *session = lookup->session;
 	struct generation *generation = lookup->generation;
 
-	if (command->kind == STORE_LIST && !command->list.filter_task.len) {
+	if (command->kind == STORE_REQUESTS) {
+		continue_count(session, command);
+	} else if (command->kind == STORE_LIST && !command->list.filter_task.len) {
 		continue_recount(session, command);
 	} else if (command->kind == STORE_LIST) {
 		if (command->result == 0 && !session->shared->task_age)
@@ -120,7 +125,12 @@ static void on_found(struct store_command *command)
 static void ask_store(struct run_session *session, const struct store_command *command)
 {
 	struct worker *worker = session->hub->worker;
-	struct lookup *lookup = worker->is_draining ? NULL : malloc(sizeof(*lookup));
+	bool has_rows = command->kind == STORE_REQUESTS;
+	struct lookup *lookup =
+		worker->is_draining
+			? NULL
+			: malloc(sizeof(*lookup) +
+				 has_rows * sizeof(struct store_request_row[STORE_REQUESTS_MAX]));
 
 	if (!lookup)
 		return;
@@ -130,6 +140,8 @@ static void ask_store(struct run_session *session, const struct store_command *c
 	lookup->command.mem = &lookup->mem;
 	lookup->command.done = on_found;
 	lookup->command.owner = lookup;
+	if (has_rows)
+		lookup->command.requests.rows = lookup->rows;
 	generation_hold(lookup->generation);
 	session->holders++;
 	session->lookups++;
@@ -203,6 +215,21 @@ static void continue_recount(struct run_session *session, const struct store_com
 	shared->report.dropped_finishing -= session->recounted;
 }
 
+static void continue_count(struct run_session *session, const struct store_command *page)
+{
+	struct store_command next = {.kind = STORE_REQUESTS, .requests.run = session->facts.id};
+
+	if (page->result != 0)
+		return;
+	run_figures_count(&session->figures, &page->requests);
+	if (page->requests.count == STORE_REQUESTS_MAX) {
+		next.requests.after = page->requests.rows[STORE_REQUESTS_MAX - 1];
+		ask_store(session, &next);
+	} else {
+		session->shared->stored = session->figures;
+	}
+}
+
 /* It looks up the listed writes. The store then counts those that a full report has dropped. */
 static void continue_review(struct run_session *session)
 {
@@ -233,6 +260,9 @@ static void begin_review(struct loop_post *post)
 
 	session->is_reviewing = true;
 	session->lookup_position = 0;
+	session->figures = (struct run_figures){0};
+	ask_store(session, &(struct store_command){.kind = STORE_REQUESTS,
+						   .requests.run = session->facts.id});
 	continue_review(session);
 }
 
@@ -363,6 +393,7 @@ static void record_end(struct loop_post *post)
 	if (session->record) {
 		session->record->write_count = (uint32_t)session->shared->counters.writes;
 		session->record->replay_count = (uint32_t)session->shared->counters.replayed;
+		session->record->refusal_count = (uint32_t)session->shared->counters.refused;
 		run_record_end(session->record, env_wall_ms(session->hub->worker->gate->env));
 	}
 	session->hub->run_updates--;

@@ -181,7 +181,7 @@ def test_report_names_the_first_ten_writes_that_a_cap_refused(start_gate: Start,
     assert [number for number in range(14) if f'is to=user-{number}. The cap' in report] == list(range(1, 11))
     assert '(2 times)' in report and '(3 times)' in report and len(upstream.seen()) == 1
     stored = eventually(lambda: b'cap-exceeded' in (body := gate.operator(f'/api/runs?id={run.id}').body) and body)
-    assert b'user-' not in stored and b'The cap of mail' in stored
+    assert b'user-10' in stored and b'user-11' not in stored and b'The cap of mail' in stored
 
 
 @pytest.mark.every_case

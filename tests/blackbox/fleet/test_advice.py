@@ -58,7 +58,7 @@ def test_retry_without_a_stored_response_is_no_replay(start, api, shell, from_st
     cli(proxy.gate, 'op', 'resolve', operation_in(shell.under(options, CURL).stderr), '--happened', '--why', 'seen')
     run = shell.open(*options)
     assert run.curl('-d', 'x', PAY)[0] == 410
-    assert report(run, proxy, from_store).partition('\n')[0].endswith('1 write, 1 with a gateway error')
+    assert report(run, proxy, from_store).partition('\n')[0].endswith('1 write, 1 refused; 0 made')
     assert proxy.gate.operator(f'/api/runs?id={run.id}').json()['runs'][0]['counts']['replayed'] == 0
 
 

@@ -160,7 +160,7 @@ def test_report_lists_what_needs_attention(start, api, shell, restarts):
         proxy.gate.stop()
         proxy.gate.start()
     run.curl('-d', 'x', f'https://{HOST}/undeclared')
-    assert run.end().endswith(': 3 writes, 1 held, 1 with a gateway error')
+    assert run.end().endswith(': 3 writes, 1 held, 1 unknown; 1 made')
     text = '\n'.join(run.report)
     assert all(HOST + part in text for part in ('/lose: may have happened', '/undeclared: was rejected'))
     assert ' --' not in re.sub('--response|--did-not', '', text) and ('may be missing' in text) == restarts
@@ -169,7 +169,7 @@ def test_report_lists_what_needs_attention(start, api, shell, restarts):
     assert (listed['id'], listed['account'], listed['task'], listed['client']) == (run.id, 'shop', 't', 'sh')
     assert listed['counts']['writes'] == 3 and api.effects() == 2
     kinds = [item['kind'] for item in listed['attention']['items']]
-    assert kinds == ['unknown', 'rejected'] + ['rejected'] * (not restarts)  # the held retry is only in memory
+    assert kinds == ['unknown', 'rejected']
 
 
 def test_report_admits_what_is_not_known(start, api, shell):
@@ -179,7 +179,7 @@ def test_report_admits_what_is_not_known(start, api, shell):
     api.plan('/pay', held(hold))
     first.curl('-d', 'x', PAY, wait=False)
     hold.wait_entered()
-    assert first.end().endswith('1 write, 1 still in flight') and 'had not finished' in first.report[0]
+    assert first.end().endswith('1 write, 1 still in flight; 0 made') and 'had not finished' in first.report[0]
     proxy.gate.kill9()
     assert 'no report, and writes may have happened' in second.end()
 

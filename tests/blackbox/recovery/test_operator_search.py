@@ -223,6 +223,13 @@ def test_another_writes_result_is_no_hit_and_needs_a_confirmation(gate, upstream
     assert first in supply(gate, second, '{"id": 9}', confirm=True).json()['reason']
 
 
+def test_another_accounts_id_is_a_warning_that_stops_no_script(gate, upstream, path, token, account):
+    first, second = (lose(gate, upstream, path, token + n, account=account + n, json={}) for n in 'ab')
+    assert supply(gate, first, '{"id": 12}').status == 200
+    assert first in supply(gate, second, '{"id": 12}', dry_run=True).json()['difference']
+    assert supply(gate, second, '{"id": 12}').status == 200
+
+
 def test_equal_id_under_another_path_is_only_a_warning(gate, upstream, path, token):
     first, second = (lose(gate, upstream, f'/teams/{team}/tickets', token + team, json={'title': 'Numbered'})
                      for team in ('red', 'blue'))

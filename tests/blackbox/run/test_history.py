@@ -57,7 +57,8 @@ def test_counts_and_order_survive_a_crash(start, plain):
     agent.gate.restart()
     assert agent.newest() == before and ids(before) == [second, lost, first]
     assert [write['held'] for write in before['writes']] == [False, True, False]
-    assert before['counts'] == {'writes': 3, 'replayed': 2, 'held': 1, 'unknown': 1, 'truncated': False}
+    assert before['counts'] == {'writes': 3, 'made': 0, 'replayed': 2, 'held': 1, 'refused': 0, 'failed': 0, 'open': 1,
+                                'unknown': 1, 'truncated': False}
     agent.run('n=c', options=TASK)
     with concurrent.futures.ThreadPoolExecutor() as pool:
         charts = list(pool.map(agent.gate.operator, ['/api/outcomes'] * 3))
@@ -102,7 +103,8 @@ def test_write_rejected_for_its_key_is_reported(start, plain, body, name, proble
     ('/pay?n=[1-4200]', 4200, 0)])
 def test_long_run_is_counted_in_full(start, plain, path, writes, replayed):
     run = start({**CONTENT, 'for': '1h'}).run('a', path=path, seconds=200)
-    assert run['counts'] == {'writes': writes, 'replayed': replayed, 'held': 0, 'unknown': 0, 'truncated': False}
+    assert run['counts'] == {'writes': writes, 'made': writes - replayed, 'replayed': replayed, 'held': 0,
+                             'refused': 0, 'failed': 0, 'open': 0, 'unknown': 0, 'truncated': False}
     assert plain.effects() == writes - replayed
 
 

@@ -39,8 +39,8 @@ def test_actions_and_hosts_that_matched_nothing_are_named_beside_the_routes(star
     named = ['typo.invalid', 'action pay']
     assert [line.split(': ')[0] for line in lines(agent, 'matched nothing')] == named
     assert agent.run.report[-1] == "Routes written: 'POST /v1/pay', 'POST /notes'"
-    attention = eventually(lambda: shell.ask('op', 'runs')['runs'][0]['attention'])
-    assert [(item['kind'], item['host']) for item in attention['items']] == [('unmatched', each) for each in named]
+    notes = eventually(lambda: shell.ask('op', 'runs')['runs'][0]['notes'])
+    assert [(item['kind'], item['host']) for item in notes] == [('unmatched', each) for each in named]
 
 
 def test_rejections_and_differing_replays_are_listed(start):

@@ -48,7 +48,7 @@ def test_ordinary_traffic_adds_only_its_replays(shell, api):
                           ('/keyed', '-H', 'Idempotency-Key: k', *WRITE)):
             run.curl(api.url + arguments[0], *arguments[1:])
     run.curl(*REWORDED, api.url + '/once')
-    assert run.end().endswith(': 7 writes, 1 replayed')
+    assert run.end().endswith(': 7 writes, 1 replayed, 1 failed; 5 made')
     [line] = run.report
     assert '/keyed: replayed' in line
 
@@ -118,7 +118,7 @@ def test_repeats_are_grouped(shell, plain):
     run = shell.open('--host', '127.0.0.1')
     plain.plan('/x', answer(201), answer(201), answer(429, works=False))
     assert [run.curl(*WRITE, plain.url + '/x')[0] for _ in range(4)] == [201, 201, 429, 201]
-    assert run.end().endswith(': 4 writes')
+    assert run.end().endswith(': 4 writes, 1 failed; 3 made')
     [line] = run.report
     assert line.startswith(f'POST 127.0.0.1:{plain.port}/x: possible duplicate: ') and '(2 times)' in line
 
@@ -322,7 +322,7 @@ def test_closed_port(shell):
         assert ran.returncode != 0 and not ran.stdout
     run.curl(*WRITE, f'http://localhost:{closed.port}/x')
     closed.stop()
-    assert run.end().endswith(': 1 write, 1 with a gateway error')
+    assert run.end().endswith(': 1 write, 1 not sent yet; 0 made')
     [line] = run.report
     assert '/x: was never sent' in line
     listed = shell.run('op', 'list')

@@ -38,7 +38,7 @@ def test_retry_from_a_later_run_gets_the_first_result(shell, api, plain, scheme)
     file = protect(shell, server, upstream={'url': url})
     first = shell.open(*file)
     hold = abandon(first, server, url)
-    assert first.end().endswith(': 1 write, 1 still in flight')
+    assert first.end().endswith(': 1 write, 1 still in flight; 0 made')
     hold.release()
     eventually(lambda: states(shell) == ['completed'])
     shell.stop_gateway()
@@ -173,7 +173,7 @@ def test_rules_approvals_and_credentials_apply(shell, api, plain):
     assert api.last('/v1/refunds').get('Authorization') == 'Bearer real-token'
     assert run.curl(*WRITE, api.url + '/outside')[0] == 201 == run.curl(*WRITE, plain.url + '/refunds')[0]
     assert api.last('/outside').get('Authorization') == plain.last('/refunds').get('Authorization') == 'Bearer one'
-    assert run.end().endswith(': 4 writes, 1 with a gateway error')
+    assert run.end().endswith(': 4 writes, 1 refused; 3 made')
 
 
 def test_host_option_uses_the_declared_upstream_and_its_probe(shell, api):

@@ -135,7 +135,7 @@ def test_advice(start, kind):
         job.is_sent(name=name, text='one')
         job.is_refused('request-differs', name=name, text='two')
     summary, report = end(job)
-    assert summary == '8 writes, 1 replayed, 4 with a gateway error'
+    assert summary.startswith('8 writes, 1 replayed, 4 refused')
     lines = re.sub(r'\. (See|On the gateway, see) `.*', '', report)
     for line in (r'/pay: replayed, although.* from \w+ ago.*memo\. The new values were discarded$',
                  r'/pay: .*amount\. Only if the first write did nothing, add `failed_when` and use op repeat '
@@ -197,7 +197,7 @@ def test_call_that_is_refused_once_is_not_held(start):
     job = start('wrapped', 'transfer')
     job.is_sent()
     job.is_refused('possible-repeat')
-    assert end(job)[0] == '2 writes, 1 with a gateway error'
+    assert end(job)[0].startswith('2 writes, 1 refused')
 
 
 @everywhere
