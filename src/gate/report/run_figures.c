@@ -48,8 +48,8 @@ void run_figures_complete(struct run_figures *figures, const struct run_counters
 	figures->is_partial = figures->unlisted > MAX(refused - figures->refused, 0);
 	figures->writes = MAX(figures->writes, writes);
 	figures->replayed = replayed;
-	figures->held = MAX(figures->held, held);
 	figures->refused = MAX(figures->refused, refused);
+	figures->held = MAX(figures->held, held + refused - figures->refused);
 	figures->errors = figures->is_partial ? MAX(errors, 0) : 0;
 	figures->failed = MAX(figures->failed, (int64_t)counted->declined);
 	figures->unapproved = MAX(figures->unapproved, (int64_t)counted->unapproved);
