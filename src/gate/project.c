@@ -7,7 +7,7 @@
 #include "gate/adoption.h"
 #include "gate/known_keys.h"
 
-enum { PATH_MEMORY = 1024 * 1024 };
+enum { PATH_MEMORY = 1024 * 1024, PAGE_MEMORY = 64 * 1024 * 1024 };
 
 const struct settings *gate_settings_of(const struct gate *gate,
 					const struct store_operation *operation)
@@ -30,6 +30,32 @@ const struct settings *gate_settings_of(const struct gate *gate,
 	    adoption_upstream(gate, gate_settings(gate), operation->upstream))
 		return gate_settings(gate);
 	return best_fit == PROJECT_FOREIGN ? gate->no_settings : best;
+}
+
+/* A write that changes its state during the search may be missed, so a change counts too. */
+bool gate_may_have_open_writes(struct gate *gate, const struct settings *settings)
+{
+	struct store_stats before, after;
+	bool is_found = false;
+	struct arena mem;
+
+	store_stats_read(gate->store, &before);
+	arena_init(&mem, PAGE_MEMORY);
+	for (enum operation_state state = STATE_AWAITING_APPROVAL;
+	     !is_found && operation_is_open(state); state++) {
+		struct store_command list = {.kind = STORE_LIST,
+					     .mem = &mem,
+					     .list.filter_state = state,
+					     .page.limit = STORE_LIST_MAX};
+
+		gate_ask_now(gate->store, &list);
+		is_found = list.result != 0 || list.page.has_more;
+		for (size_t i = 0; !is_found && i < list.list.found_count; i++)
+			is_found = gate_settings_of(gate, &list.list.found[i]) == settings;
+	}
+	arena_fini(&mem);
+	store_stats_read(gate->store, &after);
+	return is_found || after.changes != before.changes;
 }
 
 static bool had_name(const struct action_keys *keys, struct str name)

@@ -4,6 +4,7 @@
  * Each is loaded from its own file, options and environment, and has its own generations on the
  * first worker and on the background thread. After its command has left, the background thread
  * keeps them for its pending operations, until newer ones can stand in for them.
+ * Those with nothing pending are dropped once newer ones take much memory.
  */
 #ifndef GATE_PROJECT_H
 #define GATE_PROJECT_H
@@ -79,6 +80,9 @@ void projects_close(struct gate *gate);
 /* Control thread: the settings that made an operation, or else ones that declare nothing. */
 const struct settings *gate_settings_of(const struct gate *gate,
 					const struct store_operation *operation);
+
+/* Control thread; waits for the store. False: they certainly made no operation that is open. */
+bool gate_may_have_open_writes(struct gate *gate, const struct settings *settings);
 
 /* Any thread: its action, which may have another name by now; or NULL. */
 const struct action *operation_action(const struct settings *settings,

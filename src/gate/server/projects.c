@@ -22,7 +22,7 @@
 #include <sodium.h>
 #include <stdlib.h>
 
-enum { ENDED_KEPT = 64, SOURCE_MEMORY = 1024 * 1024 };
+enum { ENDED_KEPT = 64, ENDED_MEMORY = 8 * 1024 * 1024, SOURCE_MEMORY = 1024 * 1024 };
 
 struct update {
 	struct loop_post post;
@@ -316,19 +316,39 @@ static bool has_ended(struct project *project)
 	return atomic_load(&project->has_left) && !atomic_load(&project->posts);
 }
 
+/* Its own hold and the background thread's are all that is left after its last request. */
+static bool is_unused(const struct project *project)
+{
+	const struct settings *settings = project->hold->settings;
+
+	return atomic_load(&project->hold->holders) <= 2 && !settings->notify.url.text.len &&
+	       settings->tokens.tombstones_ms <=
+		       gate_settings(project->gate)->tokens.tombstones_ms &&
+	       !gate_may_have_open_writes(project->gate, settings);
+}
+
 /* Newest first. The operations of a dropped project wait until it attaches again. */
 static void prune(struct gate *gate)
 {
-	size_t kept = 0;
+	size_t kept = 0, bytes = 0;
 
 	for (struct list *link = gate->projects.previous, *older; link != &gate->projects;
 	     link = older) {
 		struct project *project = list_entry(link, struct project, link);
+		const struct settings *settings = project->hold->settings;
 
 		older = link->previous;
-		if (has_ended(project) && (is_superseded(project) || ++kept > ENDED_KEPT) &&
-		    background_set_project(gate, project->number, NULL))
+		if (!has_ended(project))
+			continue;
+		if ((is_superseded(project) || kept >= ENDED_KEPT ||
+		     (bytes > ENDED_MEMORY && is_unused(project))) &&
+		    background_set_project(gate, project->number, NULL)) {
 			project_free(project);
+			continue;
+		}
+		kept++;
+		bytes += settings->mem.used +
+			 (settings->original ? settings->original->mem.used : 0);
 	}
 }
 

@@ -1,9 +1,11 @@
 """A store takes any number of checkouts, and the largest file, and still protects their business keys."""
 import json
+import pathlib
 
 import pytest
 
 from harness.changes import accept, result_of
+from harness.gate import is_sanitized
 from harness.run import Shell
 
 
@@ -45,6 +47,29 @@ def test_each_checkout_replays_and_keeps_its_protection(shell, upstream):
     assert shell.under(dropped, ['true']).returncode == 0
     assert pay(shell, upstream, shell.declare('last', **file(upstream, 200))) == 'replayed'
     assert shell.under(dropped, ['true']).returncode == 0
+
+
+def resident_mib(shell):
+    return int(pathlib.Path(f'/proc/{shell.gateway_pid()}/status').read_text().split('VmRSS:')[1].split()[0]) / 1024
+
+
+def test_ended_checkouts_free_their_memory_unless_a_write_is_open(shell, upstream):
+    asking = file(upstream, 1, prefix='refund')
+    asking['actions']['refund0']['approval'] = {'when': 'always'}
+    refund = ['curl', '-s', '--json', '{"invoice": "A", "part": 1}', '-H', 'Prefer: wait=0', upstream.url + '/refund0']
+    ran = shell.under(shell.declare('asking', undeclared='deny', **asking), refund)
+    assert 'approval-pending' in ran.stdout, ran.stderr
+    [pending] = shell.ask('op', 'list')['operations']
+    checkouts, sizes = [shell.declare(f'checkout{n}', **file(upstream, 400)) for n in range(16)], []
+    for options in checkouts:
+        assert pay(shell, upstream, options) == ('replayed' if sizes else 'sent')
+        sizes.append(resident_mib(shell))
+    assert is_sanitized() or sizes[-1] - sizes[5] < 20  # each file takes over 3 MiB
+
+    fingerprint = shell.ask('op', 'show', pending['id'])['fingerprint']
+    assert shell.run('approve', pending['id'], '--yes', '--fingerprint', fingerprint).returncode == 0
+    upstream.wait_seen('/refund0')
+    assert pay(shell, upstream, checkouts[0]) == 'replayed' and upstream.effects('/refund0') == 1
 
 
 @pytest.mark.slow
