@@ -72,16 +72,16 @@ def test_advice_for_a_route_with_a_parameter(user):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize('variable, result', [('RETRY=1', 'twice'), ('NO_RETRY=1', 'stuck')])
-def test_restarted_tool_call_needs_for(user, variable, result):
-    """The call is refused once, so the agent repeats it or fails."""
+@pytest.mark.parametrize('variable', ['RETRY=1', 'NO_RETRY=1'])
+def test_restarted_tool_call_is_judged_only_with_for(user, variable):
+    """Otherwise the call is refused once, which a script does not heed."""
     user.reset += '; : >ledger'
     script = shlex.join(['env', variable, *agent()]) + '\n' + PAYS_TWO
     user.init('--protect', 'tool:pay per content', *PROTECT, script=script)
     ran = user.drill('restart payments', script=script)
-    assert ran.results == [result]
+    assert ran.results == ['not judged']
     file = written(user)
-    file['actions']['pay'].update(advised(ran.cases[0]))
+    file['actions']['pay']['unique'] = PERIOD
     user.file.write_text(yaml.safe_dump(file))
     assert user.drill('restart payments', script=script).results == ['once']
     assert (user.home / 'ledger').read_text().count('\n') == 1

@@ -42,7 +42,8 @@ unsigned after_hold_conditions(struct request *request, const struct retry *retr
 			now_ms + hit->reservation.hold_end_ms - request->declared->claim.found_ms;
 		return IF_MAY_COMMIT;
 	}
-	if (has_scan && !request->scan)
+	if (has_scan && !request->scan &&
+	    (now_ms >= wait->until_ms || !scan_may_miss_write(request->policy.action)))
 		return IF_UNSCANNED;
 	if (verdict_of(request) == SCAN_ABSENT && !record_is_unconfirmed(hit->record)) {
 		/* With no time left for the send, a tool's result would take a further call. */

@@ -301,7 +301,10 @@ static struct str report_doubt(const struct request *request, const struct ask *
 
 	log_begin(&line, request->worker->gate->log, LOG_WARNING, "scan_inconclusive");
 	log_str(&line, "action", ask->policy->action->name);
-	log_text(&line, "why", ask->verdict == INQUIRY_ABSENT ? "The list is cached." : ask->why);
+	log_text(&line, "why",
+		 ask->verdict == INQUIRY_ABSENT
+			 ? "The list is cached, or its profile does not call it consistent."
+			 : ask->why);
 	log_end(&line);
 	return status_class_has(ask->inquiry->found, ask->status)
 		       ? STR("The API's list shows no equal item, but may be incomplete.")
@@ -331,6 +334,7 @@ static void conclude(struct request *request)
 		seen = arena_printf(&step->mem, "An equal item was created since that call: %.*s.",
 				    STR_ARG(describe(search, item, &step->mem)));
 	} else if (!seen.len && seen.at && ask->verdict == INQUIRY_ABSENT &&
+		   !scan_may_miss_write(ask->policy->action) &&
 		   step->began_ms - ask->freshness.age_ms >= step->settled_ms) {
 		scan->verdict = SCAN_ABSENT;
 		seen = STR("The API's list has no new item from that call.");

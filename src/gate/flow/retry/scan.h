@@ -27,6 +27,12 @@ struct write_scan {
 	int64_t settles_in_ms; /* with SCAN_EARLY */
 };
 
+/* A profile leaves out `consistent` where its list can hide a write. That is never SCAN_ABSENT. */
+static inline bool scan_may_miss_write(const struct action *action)
+{
+	return action->profile_digest.len && !action->probe.scan.is_consistent;
+}
+
 /* Sets a new request->scan, and returns STEP_SCAN. Without memory: NULL and `next`. */
 enum step scan_write(struct request *request, const struct operation_id *write, enum step next);
 
