@@ -217,8 +217,8 @@ function form(approval, forms, context) {
 		done: () => forms.done(isDenial ? 'Denied.' : 'Approved.'),
 		back: forms.back,
 	}, reasonField(draftOf(id, forms.name), isDenial ? 'Reason' : 'Note (optional)', isDenial && 'Returned to the requester and recorded in the audit log.', isDenial),
-	isDenial ? null : h('p', {class: 'effect'}, 'This approves one execution of the request above, with fingerprint ',
-		h('code', null, approval.fingerprint.slice(0, 16) + '…'), '. ', effectOfApproval(approval)));
+	isDenial ? null : h('p', {class: 'effect'}, 'This approves one execution of the request above (fingerprint ',
+		h('code', null, approval.fingerprint.slice(0, 16) + '…'), '). ', effectOfApproval(approval)));
 }
 
 /* Why this user may not approve it; null if they may. Approval is offered only for a request that the card shows in full. */

@@ -153,7 +153,7 @@ function entryRow(entry) {
 	return h('tr', null, h('td', null, entry.seq), h('td', null, h('time', {datetime: entry.time, title: entry.time}, moment(entry.time).split(/ (?=\d)/).map((part) => [h('span', {class: 'updated'}, part), ' ']))),
 		h('td', {class: 'what'}, (entry.events ?? [entry.event ?? entry.type]).map((name) => [h('b', {title: 'Logged as ' + name}, said(eventName(name))), ' '])),
 		h('td', null, entry.operation ? operationLink(entry.operation) : said(entry.subject ?? '')),
-		h('td', null, move), h('td', {class: 'what'}, said([...new Set([entry.by, entry.answerer ?? entry.agent])].filter(Boolean).join(' · '))),
+		h('td', null, move), h('td', {class: 'what'}, said([...new Set([entry.by, entry.answerer ?? entry.agent ?? (entry.by === 'operator' && entry.credential)])].filter(Boolean).join(' · '))),
 		h('td', {class: 'wide'}, details ? saidInLines(details) : null));
 }
 

@@ -54,7 +54,7 @@ function known(operation) {
 		h('p', null, 'Sent ', hostOf(operation) ? ['to ', said(hostOf(operation)), ' '] : null, sentTimes(operation), `; ${whyUnknown(operation)}. `, nextStep(operation)),
 		isResent(operation) ? h('p', {class: 'notice'}, 'This write was sent again after an operator’s decision, and the outcome of that send is unknown. Earlier checks do not cover it.') : null,
 		blocking(operation) ? h('p', null, blocking(operation)) : null, sendingNotice(operation),
-		last ? h('p', {class: 'consequence'}, saidInLines(last.note), ' (', when(last.at), ')') : null,
+		last ? h('p', {class: 'consequence'}, saidInLines(last.by === 'operator' ? lastDecision(operation) : last.note), ' (', when(last.at), ')') : null,
 	];
 }
 
@@ -135,7 +135,8 @@ function card(operation, list, context) {
 	return h('div', {class: 'selectable', key: id}, isOpen && !context.id && context.may('operate') && tickBox(operation, list, operation.revision),
 		h('article', {class: isOpen ? 'card unknown' : 'card unknown is-over', 'data-operation': id},
 			h('header', {class: 'card-head'}, h('h2', {class: 'summary'}, keyedTitle(operation)), !isOpen && stateOf(operation), operationLink(id)), summaryFields(operation),
-			isOpen && [known(operation), lockNotice(operation, context), requestPreview(operation, context), storedResponse(operation, context),
+			isOpen && [draftOf(id).ticked && !isTicked(operation, operation.revision) && h('p', {class: 'notice'}, 'This write has changed since you selected it, so it is no longer selected.'),
+				known(operation), lockNotice(operation, context), requestPreview(operation, context), storedResponse(operation, context),
 				keptFold(list, id, 'fold', {}, 'Details', () => allFacts(operation))],
 			h('div', {class: 'card-actions'}, (isOpen ? choices : ending)(operation, forms, context))));
 }
