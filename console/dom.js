@@ -21,6 +21,9 @@ export function said(text, className, show = (part) => part) {
 /* The same for a text that may have several lines, such as a reason. */
 export const saidInLines = (text) => String(text ?? '').split(/\r?\n/).map((line, i) => [i ? h('br') : null, said(line.replaceAll('\t', '    '))]);
 
+/* The same for a message of the gateway's, whose names are in backticks. */
+export const withCode = (text) => text.split('`').map((part, i) => (i % 2 ? h('code', null, said(part)) : part && said(part)));
+
 const PART = /[^/=&,@ ]+[/=&,@ ]*|[/=&,@ ]+[^/=&,@ ]*[/=&,@ ]*/gu, WORD = /[^-_.:+]{1,32}[-_.:+]{0,4}|[-_.:+]{1,32}/gu, PART_MAX = 24;
 
 /* The same for a key or path, whose line may break after a separator, but not inside a word of usual length. */

@@ -1,6 +1,6 @@
 /* The overview's notices of trouble that lasts until an operator acts. */
 import {h} from './render.js';
-import {count, said, moment} from './dom.js';
+import {count, said, moment, withCode} from './dom.js';
 import {get} from './api.js';
 
 export async function fetchTrouble() {
@@ -8,8 +8,6 @@ export async function fetchTrouble() {
 
 	return {isRestored: restore.held, paused, reloads: warnings.refused_reloads ?? []};
 }
-
-const withCode = (text) => text.split('`').map((part, i) => (i % 2 ? h('code', null, said(part)) : part && said(part)));
 
 function reloadNotice({at, file, reason}) {
 	return h('div', {class: 'notice'}, h('b', null, 'The configuration was not reloaded'), ' at ', moment(at),

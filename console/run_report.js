@@ -2,7 +2,7 @@
  * What still needs attention in a run: the lines that `counterfoil run` prints below its summary.
  */
 import {h} from './render.js';
-import {said, operationLink} from './dom.js';
+import {said, saidInParts, withCode, operationLink} from './dom.js';
 import {table} from './list.js';
 
 /* A user with an API key is not told the data directory. */
@@ -13,7 +13,7 @@ function command(text) {
 
 /* A command is in backticks, which its quoted path may contain too. */
 function nextStep(text) {
-	const forms = [(part) => part, command];
+	const forms = [withCode, command];
 
 	return text.split(/`(counterfoil (?:'[^']*'|\\.|[^`'\\])*)`/).map((part, i) => part && forms[i % 2](part));
 }
@@ -21,8 +21,7 @@ function nextStep(text) {
 function itemRow(item) {
 	const request = `${item.method ? item.method + ' ' : ''}${item.host || 'Other writes'}${item.path ?? ''}`;
 
-	return h('tr', null, h('td', {class: 'what'}, h('code', null, said(request)),
-		item.business_key ? h('div', {class: 'key'}, said([item.business_key].flat().join(', '))) : null), h('td', {class: 'what'}, said(item.text)),
+	return h('tr', null, h('td', {class: 'name'}, h('code', null, saidInParts(request))), h('td', {class: 'what'}, said(item.text)),
 		h('td', {class: 'what'}, nextStep(item.next)), h('td', null, item.operation ? operationLink(item.operation) : null));
 }
 

@@ -5,15 +5,15 @@ import {Problem, get, getOperation, orNull, query} from './api.js';
 import {outcomeName, withFailure} from './charts.js';
 import {heldCard, isAllowed, isPossibleRepeat} from './held.js';
 import {keyCell, refusalAt} from './keys.js';
-import {fetchPage, formatted, pager, table} from './list.js';
+import {fetchPage, pager, table} from './list.js';
 import {duplicateMark, requestCell, stateOf, taskLink} from './operations.js';
 import {runReport} from './run_report.js';
 
 const PAGE = 50, HELD_SHOWN = 10;
 
-function totals({writes, truncated, duplicates, duplicates_partial: isPartial, ...parts}) {
-	return [(truncated ? 'at least ' : '') + count(writes, 'write'),
-		...Object.entries(parts).filter(([, n]) => n).map(([name, n]) => `${formatted(n)} ${name}`), ...duplicates ? [(isPartial ? 'at least ' : '') + count(duplicates, 'duplicate')] : []].join(', ');
+/* The summary is the terminal's line. */
+function totals({summary, counts: {truncated, duplicates, duplicates_partial: isPartial}}) {
+	return [truncated ? 'at least ' : '', said(summary), duplicates ? `; ${isPartial ? 'at least ' : ''}${count(duplicates, 'duplicate')}` : ''];
 }
 
 const runPath = (run) => '#/runs/' + encodeURIComponent(run.record ?? run.id);
@@ -22,7 +22,7 @@ const attentionBadge = (run) => (run.attention ? badge('needs attention', 'warn'
 function runRow(run) {
 	return h('tr', {key: run.record ?? run.id}, h('td', null, h('a', {class: 'id', href: runPath(run)}, said(run.id))),
 		h('td', {class: 'name'}, said(run.client), ' ', said(run.client_version, 'quiet'), run.task ? h('div', {class: 'quiet'}, 'task ', taskLink(run.task)) : null),
-		h('td', null, h('div', null, totals(run.counts)), attentionBadge(run)),
+		h('td', null, h('div', null, totals(run)), attentionBadge(run)),
 		h('td', {class: 'name'}, run.server ? said(run.server) : h('span', {class: 'quiet'}, 'own tools')), h('td', null, who(run.account)),
 		h('td', {class: 'updated'}, when(run.started)), h('td', {class: 'updated'}, run.ended ? when(run.ended) : run.state));
 }
@@ -67,14 +67,14 @@ function writeList(run, skip, operations) {
 			run.has_jobs ? null : emptyPlace('No stored writes', 'This run made none, or they have been purged.'),
 		h('div', {class: 'buttons pager'}, skip ? link('Earlier', skip - PAGE) : null, skip + PAGE < run.writes.length ? link('Later', skip + PAGE) : null),
 		h('p', {class: 'hint'}, run.counts.truncated ? 'Older writes or retries may be missing from the counts. ' : null,
-			run.counts.writes > run.writes.length ? `Only ${formatted(run.writes.length)} of the writes are listed. ` : null,
+			run.counts.writes > run.writes.length ? `Only ${count(run.writes.length, 'write is', 'writes are')} listed. ` : null,
 			'Rejected, unprotected and purged writes are not listed', run.state === 'ended' ? '. ' : ', or counted until the run reports its end. ',
 			h('a', {href: query('#/operations', {run: run.id})}, 'Search this run’s operations'))];
 }
 
 function heading(run) {
 	return [h('div', {class: 'title-line'}, h('h1', null, said(run.client ?? 'Run')), attentionBadge(run)),
-		h('p', {class: 'summary'}, totals(run.counts)),
+		h('p', {class: 'summary'}, totals(run)),
 		h('p', {class: 'quiet'}, h('code', null, run.id), run.task ? [' · task ', taskLink(run.task)] : null, run.server ? [' · ', said(run.server)] : null,
 			' · started ', when(run.started), ' · ', run.state, run.ended ? [' ', when(run.ended)] : null)];
 }

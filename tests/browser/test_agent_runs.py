@@ -142,5 +142,6 @@ def test_page_of_a_run_shows_what_was_not_protected(page, gate, upstream, tmp_pa
     page.wait_text('needs attention')
     page.driver.execute_script("document.querySelector('main tbody a').click()")
     page.wait_text('matched nothing')
-    for text in ('route: "POST /notes"', 'action charges, steps', 'needs invoice'):
+    for text in ('route: "POST /notes"', 'needs invoice'):
         assert text in page.text_of('.run-report')
+    assert 'action charges, steps' in page.text_of('[aria-label=Notes]')

@@ -12,6 +12,7 @@ from harness.mcp import Host
 from harness.people import Person
 from harness.periods import within_one_day  # noqa: F401
 from harness.rules import MEDIA, needed
+from harness.run import Shell
 from harness.upstream import Hold, Upstream, answer, drop, held
 from harness.waiting import eventually
 
@@ -54,10 +55,14 @@ def test_lock_of_another_account(page: Page, gate: Gate, job: Billing, upstream:
     page.wait_text('admin-token')
     page.open('unknown')
     page.wait_text('1 other write waits for this write’s lock')
+    page.wait_for(f'[aria-label="Select {owner}"]').click()
     page.open('locks')
     page.click(lambda: page.wait_for('[aria-label=Locks] a[href*=release]'), 'the way to the release')
     page.write('input[name=why]', 'the deployment is over\n')
     eventually(lambda: upstream.effects('/deploy') == 2)
+    page.open('unknown')
+    page.wait_text('has changed since you selected it')
+    assert not page.wait_for(f'[aria-label="Select {owner}"]').is_selected()
 
 
 def test_only_approvers_get_buttons(page: Page, job: Billing) -> None:
@@ -128,3 +133,13 @@ def test_bulk_says_who_sends(page: Page, gate: Gate, job: Billing, upstream: Ups
     effect = page.text_of('.effect')
     assert 'The gateway sends 1 at once' in effect and '1 is sent when its client retries' in effect
     assert 'Each' not in effect
+
+
+def test_run_names_the_writes_that_a_cap_refused(page: Page, gate: Gate, upstream: Upstream,
+                                                 tmp_path: pathlib.Path) -> None:
+    script = '; '.join(f'curl -sd invoice=INV-{n} {upstream.url}/gifts' for n in range(3))
+    Shell(tmp_path).under(('--data', gate.data), ('sh', '-c', script))
+    page.use_link()
+    page.open('runs')
+    page.click(lambda: page.wait_for('main tbody a[href*=runs]'), 'the run')
+    assert all(key in page.text_of('.run-report') for key in ('INV-1', 'INV-2')) and upstream.effects() == 1

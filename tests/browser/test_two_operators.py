@@ -13,7 +13,9 @@ from harness.changes import reload
 from harness.gate import Gate
 from harness.people import Person
 from harness.rules import money, needed
-from harness.upstream import Upstream, answer, drop
+from harness.run import Shell
+from harness.upstream import Upstream, answer, created, drop
+from harness.waiting import eventually
 
 from page import Page, start_browser
 
@@ -419,3 +421,38 @@ def test_frozen_gateway_is_not_live(ann: Page, gate: Gate) -> None:
     finally:
         gate.process.send_signal(signal.SIGCONT)
     ann.wait(lambda: ann.text_of('#live') == 'live', 'live')
+
+
+def run(gate: Gate, upstream: Upstream, shell: Shell, path: str, *invoices: str) -> str:
+    """Returns what the terminal shows."""
+    script = '; '.join(f'curl -sd invoice={invoice} -HPrefer:wait=0 {upstream.url}{path}' for invoice in invoices)
+    return shell.under(('--data', gate.data), ('sh', '-c', script)).stderr
+
+
+def test_runs_count_as_the_terminal_does(bob: Page, gate: Gate, upstream: Upstream, tmp_path: pathlib.Path) -> None:
+    upstream.plan('/payments', created(), created(), created(), *[answer(402, works=False)] * 3)
+    shell = Shell(tmp_path)
+    printed = [run(gate, upstream, shell, '/payments', f'{n}-a', f'{n}-b') for n in range(3)]
+    bob.open('runs')
+    shown = bob.wait(lambda: len(cells := bob.all('td[data-label=Writes]')) == 3 and [e.text for e in cells], 'runs')
+    assert [text.splitlines()[0] for text in reversed(shown)] == [
+        '2 writes', '2 writes, 1 failed; 1 made', '2 writes, 2 failed; 0 made']
+    assert all(text.splitlines()[0] in terminal for text, terminal in zip(reversed(shown), printed, strict=True))
+    assert 'needs attention' not in shown[-1] and upstream.effects('/payments') == 3
+
+
+def test_run_needs_attention_until_its_writes_end(ann: Page, bob: Page, gate: Gate, upstream: Upstream,
+                                                  tmp_path: pathlib.Path) -> None:
+    upstream.plan('/payments', drop())
+    shell = Shell(tmp_path)
+    run(gate, upstream, shell, '/payments', 'INV-1')
+    run(gate, upstream, shell, '/payouts', 'OUT-1')
+    ann.open('runs')
+    ann.wait(lambda: ann.text.count('needs attention') == 2, 'two badges')
+    mark(bob, gate.operator('/api/operations?state=unknown').json()['operations'][0]['id'], 'executed', 'seen')
+    ann.wait(lambda: ann.text.count('needs attention') == 1, 'one badge')
+    bob.open('approvals')
+    bob.press('Approve…')
+    bob.press('Approve request')
+    ann.wait_no_text('needs attention')
+    eventually(lambda: (upstream.effects('/payments'), upstream.effects('/payouts')) == (1, 1))
