@@ -23,7 +23,7 @@ def test_note_is_structured_unless_the_schema_forbids_it(host: Host) -> None:
     results = json.loads(ran.stdout)
     for tool in 'untyped', 'open':
         note = results[tool]['content'][0]['text']
-        assert note.startswith('This call was not sent')
+        assert note.startswith('This write was completed once, by an earlier call')
         assert results[tool]['structuredContent'] == {'counterfoil_notice': note, 'id': 7}
     for tool in 'closed', 'links':
         said = results[tool]['content'][0]['text']

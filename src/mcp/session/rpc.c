@@ -59,6 +59,7 @@ static void enclose(struct mcp_session *session, struct mcp_rpc *rpc)
 		return;
 	rpc->enclosing =
 		(struct enclosing_call){.run = str_from(session->hello.own_run),
+					.mem = &list_entry(rpc, struct mcp_call, rpc)->editor.mem,
 					.needs_client = !rpc->is_write,
 					.sent_us = now_us,
 					.ends_us = (rpc->call ? rpc->call->began_us : now_us) +

@@ -6,6 +6,7 @@
  */
 #include "mcp/write/notice.h"
 
+#include "gate/flow/declared/wording.h"
 #include "mcp/protocol/schema.h"
 #include "mcp/tools/tools.h"
 #include "mcp/write/quote.h"
@@ -16,8 +17,7 @@
 #define DISCARDED                                                                                  \
 	" This call differs in %.*s, and those values were discarded. If they matter, tell the "   \
 	"user."
-#define SECOND_WRITE                                                                               \
-	" Call again only if a second write is wanted. The next call may be refused once."
+#define SECOND_WRITE SAME_CALL " may make a second write."
 
 enum { TEXT_MAX = MCP_MESSAGE_MAX };
 
@@ -161,13 +161,13 @@ static struct str tell_model(struct mcp_call *call, struct str result, struct st
 	if (str_equal(SPAN_AT(result, "isError"), STR("true")))
 		return as_error(call, result, stored);
 	buf_init(&text, TEXT_MAX);
-	buf_append_str(&text, is_approved ? STR("The write was approved and made ")
-					  : STR("This call was not sent. Counterfoil returns the "
-						"result of an earlier call, from "));
+	if (is_approved || wording_shows_effect(call->request))
+		buf_printf(&text, "This write %s, and was made once, by an earlier call ",
+			   is_approved ? "was approved" : "succeeded");
+	else
+		buf_printf(&text, "This write was completed once, by an earlier call ");
 	write_age(&text, age_ms(call->request));
-	buf_printf(&text, ".%s",
-		   is_approved ? " Counterfoil returns its result, and did not send it again."
-			       : "");
+	buf_printf(&text, ". This is its result.");
 	write_consequences(&text, call->request);
 	note = editor_take(editor, &text);
 	noted = add_to_structure(editor, result, note);
@@ -199,24 +199,14 @@ struct str mcp_notice_mark_server_replay(struct mcp_call *call, struct str resul
 	if (!mcp_notice_is_for_model(call) && !notes->is_by_profile)
 		return result;
 	buf_init(&text, TEXT_MAX);
-	if (operation_id_equal(&notes->sent, &notes->replay.operation)) {
-		buf_printf(&text,
-			   "The write %s was made once, although this call or a parallel one "
-			   "repeated it.",
-			   notes->replay.write);
-	} else {
-		if (notes->replay.tie == TIE_ONLY)
-			buf_printf(&text, "A write of this call");
-		else
-			buf_printf(&text, "%s, a write of this call or a parallel one,",
-				   notes->replay.write);
-		buf_printf(
-			&text,
-			" was not sent. Counterfoil returns the result of an earlier call, from ");
+	buf_printf(&text, "The write %s%s succeeded, and was made once", notes->replay.write,
+		   notes->replay.tie == TIE_SHARED ? ", of this call or a parallel one," : "");
+	if (!operation_id_equal(&notes->sent, &notes->replay.operation)) {
+		buf_printf(&text, ", by an earlier call ");
 		write_age(&text,
 			  MAX(env_wall_ms(call->session->loop->env) - notes->replayed_ms, 0));
-		buf_printf(&text, ". That write was made once.");
 	}
+	buf_append_byte(&text, '.');
 	if (notes->may_repeat && notes->replay.tie != TIE_SHARED)
 		buf_printf(&text, SECOND_WRITE);
 	note = editor_take(&call->editor, &text);

@@ -13,7 +13,7 @@
 #include "mcp/write/quote.h"
 #include "store/logic/ledger.h"
 
-#define HELD "It stays held until the parallel calls have ended."
+#define HELD "Until the parallel calls have ended, the same call again is not sent."
 
 void mcp_server_writes_begin(struct mcp_call *write)
 {
@@ -52,7 +52,7 @@ static struct str with_quote(struct mcp_call *call, struct str error)
 	struct buf text;
 
 	buf_init(&text, MCP_MESSAGE_MAX);
-	buf_append_str(&text, str_from(notes->refusal));
+	buf_append_str(&text, notes->refusal);
 	if (notes->problem == PROBLEM_POSSIBLE_REPEAT && notes->open.tie == TIE_SHARED)
 		buf_printf(&text, "\n" HELD);
 	if (notes->problem != PROBLEM_POSSIBLE_REPEAT && !names_write(notes, error))
@@ -84,16 +84,15 @@ static struct str as_note(struct mcp_call *call, struct str before, bool has_fai
 	buf_init(&text, MCP_MESSAGE_MAX);
 	buf_printf(&text, "%.*s%s", STR_ARG(before), before.len ? "\n" : "");
 	if (notes->open.tie == TIE_ONLY)
-		buf_printf(&text, "%s", notes->refusal);
+		buf_append_str(&text, notes->refusal);
 	else if (has_failed)
-		buf_printf(&text, "About %s, a write of this call or a parallel one: %s%s",
-			   notes->open.write, notes->refusal, is_repeat ? "\n" HELD : "");
+		buf_printf(&text, "About %s, a write of this call or a parallel one: %.*s%s",
+			   notes->open.write, STR_ARG(notes->refusal), is_repeat ? "\n" HELD : "");
 	else
-		buf_printf(
-			&text,
-			"Counterfoil does not know yet whether %s was made, a write of this call "
-			"or a parallel one. If it is this call's, check that now.",
-			notes->open.write);
+		buf_printf(&text,
+			   "%s, a write of this call or a parallel one, may have been made. It can "
+			   "still appear, and a server's cached list may hide it.",
+			   notes->open.write);
 	return editor_take(&call->editor, &text);
 }
 

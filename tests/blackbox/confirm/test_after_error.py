@@ -111,7 +111,7 @@ def test_turning_it_on_or_off_keeps_the_stored_writes(tracker: Tracker, forge: F
 @pytest.mark.parametrize('fault', [answer(500), drop()], ids=['500', 'dropped'])
 def test_own_error_is_no_refusal(tracker: Tracker, fault: Any) -> None:
     tracker.start(fault)
-    assert tracker.post().status >= 500 and tracker.is_refused('may have made its write')
+    assert tracker.post().status >= 500 and tracker.is_refused('may have been made by an identical earlier call')
     assert tracker.post().status == 201 and tracker.forge.posts == 2
 
 

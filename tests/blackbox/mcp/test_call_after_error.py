@@ -45,7 +45,7 @@ def test_each_error_is_followed_by_one_refusal(host: Host, reply: object) -> Non
         refusal = client.call(reply=reply)
         assert is_refused(refusal) and refusal['isError'] and host.effects() == effects
         assert operation(refusal)['retry']['advice'] == 'same_key'
-        assert all(part in text(refusal) for part in ('Check now', 'Calling again sends', '504 Gateway Timeout'))
+        assert all(part in text(refusal) for part in ('can still appear', 'The same call again is sent', '504 Gateway Timeout'))
 
 
 def test_refusal_and_every_overlapping_call_wait_ten_times_as_long_as_the_call_took(host: Host) -> None:
@@ -66,7 +66,7 @@ def test_wait_ends_with_mcp_wait_or_the_age_of_the_error(host: Host, clock: Cloc
     host.use(clock)
     client = connect(host, mcp={'wait': wait, 'timeout': '2h'})
     running = client.call(meta=NO_WAIT, reply=ERROR, hold=1)
-    assert outcome(running) == 'running' and 'Calling again, unchanged, waits for its result' in text(running)
+    assert outcome(running) == 'running' and 'The same call again waits for its result' in text(running)
     eventually(host.effects)
     clock.advance(300)
     host.release()

@@ -49,7 +49,7 @@ def interrupt(shell: Shell, client: Client, call: Any, ending: str) -> None:
 
 
 def is_replay(result: Any) -> bool:
-    return not result.get('isError') and 'was not sent' in result['content'][0]['text']
+    return not result.get('isError') and 'once, by an earlier call' in result['content'][0]['text']
 
 
 @pytest.mark.every_case

@@ -37,11 +37,14 @@ def post(client: Client, result: object = MADE, **arguments: Any) -> Result:
     return client.call('post', ref='a', reply={'result': result}, **arguments)
 
 
+EARLIER = 'This write was completed once, by an earlier call', 'This write succeeded, and was made once, by an earlier call'
+
+
 def posts(host: Host) -> int:
     return len(host.received('"post"'))
 
 
-def note(result: Result, start: str = 'This call was not sent.') -> str:
+def note(result: Result, start: str | tuple[str, ...] = EARLIER) -> str:
     """The first text of a success, which its structured content must have too."""
     first = result['content'][0]['text']
     assert first.startswith(start) and not result.get('isError') and outcome(result) == 'replayed'
@@ -88,7 +91,7 @@ def test_text_result_gains_no_structure(host: Host) -> None:
     client, made = connect(host, BY_REF), {'content': MADE['content']}
     post(client, made, text='Monday')
     replay = post(client, made, text='Tuesday')
-    assert replay.keys() == {'content', '_meta'} and 'not sent' in replay['content'][0]['text']
+    assert replay.keys() == {'content', '_meta'} and 'once, by an earlier call' in replay['content'][0]['text']
 
 
 @ages_results
@@ -99,7 +102,7 @@ def test_replay_by_content_has_its_note_at_any_age(host: Host, clock: Clock) -> 
         post(client)
         assert ' seconds ago' in note(post(client))
     clock.advance(240)
-    assert '4 minutes ago' in note(post(client)) and 'Call again' not in note(post(client)) and posts(host) == 1
+    assert '4 minutes ago' in note(post(client)) and 'same call again' not in note(post(client)) and posts(host) == 1
 
 
 @pytest.mark.every_case
@@ -117,7 +120,7 @@ def test_wanted_repeat_after_a_timeout(host: Host, clock: Clock, schema: object)
     eventually(lambda: 'completed' in host.run('op', 'list').stdout)
     clock.advance(240)
     said = (note if schema is OPEN else error)(post(client, hold=1))
-    assert '4 minutes ago' in said and 'Call again only if a second write is wanted' in said and posts(host) == 1
+    assert '4 minutes ago' in said and 'The same call again may make a second write' in said and posts(host) == 1
     assert [outcome(post(client, hold=1)) for _ in range(2)] == ['possible-repeat', 'created'] and posts(host) == 2
 
 
@@ -151,7 +154,7 @@ def test_approved_call_that_is_fetched_late(host: Host, clock: Clock, fails: boo
     if fails:
         assert fetched['content'] == MADE['content'] and fetched['isError']
     else:
-        assert 'did not send it again' in note(fetched, 'The write was approved and made 5 minutes ago.')
+        assert '5 minutes ago' in note(fetched, 'This write was approved, and was made once')
     assert posts(host) == 1
 
 

@@ -165,7 +165,7 @@ def test_write_that_matches_no_call_is_held_for_all_of_them(shell: Shell, upstre
     forge.faults.append(answer(502))
     notes = [client.call('create_issue', steps=steps)['content'][0]['text'] for _ in range(3)]
     assert all(f'About POST {forge.path}, a write of this call or a parallel one' in note for note in notes)
-    assert 'held until the parallel calls have ended' in notes[2] and forge.posts == 1
+    assert 'Until the parallel calls have ended, the same call again is not sent' in notes[2] and forge.posts == 1
     hold.release()
     note, own = (item['text'] for item in client.result(other)['content'])
     assert own == ('read' if status == 200 else 'Error: HTTP 400') and f'POST {forge.path}' in note
@@ -210,7 +210,7 @@ def test_retry_of_a_cancelled_call_gets_its_write(shell: Shell, upstream: Upstre
     done.wait_entered()
     done.release()
     note = client.call('create_issue', steps=steps)['content'][0]['text']
-    assert 'was not sent' in note and 'Call again only if a second write is wanted' in note and forge.posts == 1
+    assert 'made once, by an earlier call' in note and 'again may make a second write' in note and forge.posts == 1
     assert len(client.call('create_issue', steps=steps)['content']) == 1 and forge.posts == 2
 
 
@@ -236,7 +236,7 @@ def test_repeat_of_an_unknown_call_gets_its_write(shell: Shell, upstream: Upstre
     result = next(each for each in (client.call('create_issue', steps=steps) for _ in range(6))
                   if not each.get('isError'))
     hold.release()
-    assert 'was not sent' in result['content'][0]['text'] and forge.posts == 2
+    assert 'made once, by an earlier call' in result['content'][0]['text'] and forge.posts == 2
     assert is_refusal(client.call('create_issue', steps=steps), 'possible-repeat')
     assert not client.call('create_issue', steps=steps).get('isError') and forge.posts == 3
 
@@ -291,7 +291,7 @@ def test_identical_calls_are_told_that_their_write_was_made(shell: Shell, upstre
     calls = [client.begin('create_issue', steps=[{'url': forge.url, 'json': {'body': 'Hello'}}]) for _ in range(3)]
     results = [json.dumps(client.result(call)) for call in calls]
     assert forge.posts == 1 and sum('made once' in result for result in results) >= 2  # the sender may end first
-    assert 'was not sent' not in results[0]
+    assert 'earlier call' not in results[0]
 
 
 @pytest.mark.every_case
@@ -304,7 +304,7 @@ def test_late_commit_is_held_and_then_replayed_with_a_note(shell: Shell, upstrea
     forge.add(next(seen for seen in upstream.seen(forge.path) if seen.method == 'POST').json())
     replay = post(client, forge, issue)
     assert json.loads(text(replay))['id'] == forge.posts == 1
-    assert 'was not sent. Counterfoil returns the result of an earlier call' in replay['content'][0]['text']
+    assert 'succeeded, and was made once, by an earlier call' in replay['content'][0]['text']
 
 
 @pytest.mark.skipif(ON_POSTGRES or IS_STATIC, reason='it moves the clock past `settle`')

@@ -195,12 +195,12 @@ void hold_check_response(const struct submission *request)
 		if (min_ms < 0)
 			continue;
 		count("hold: a retry is held");
-		if (confirms(request->action) && names(request, " s") && !names(request, "second"))
+		if (confirms(request->action) && names(request, " s left"))
 			continue; /* its wait has run out */
 		if (request->began - noticed(each->after.lost) - contract.lost > max_ms * MS)
 			violate(overlong,
 				text_of("#%d still holds #%d", each->number, request->number));
-		else if (!names(request, "second"))
+		else if (!names(request, "second") && !names(request, "proves missing"))
 			violate(overlong, STR("the error does not warn of a second write"));
 	}
 }

@@ -264,7 +264,7 @@ static bool wants_another(void)
 static void read_result(struct str line)
 {
 	static const char *const notes[] = {"possible-repeat", "outcome-unknown", "An equal item",
-					    "A write of this call was not sent"};
+					    "made once, by an earlier call"};
 	struct str content = SPAN_AT(line, "result", "content");
 	bool is_refusal = str_contains(content, STR("possible-repeat"));
 

@@ -8,8 +8,7 @@
 
 #include <stdio.h>
 
-#define LOST_US	    INT64_C(3600000000) /* how long a lost result waits for a retry */
-#define MAY_BE_MADE "This write may have been made. "
+#define LOST_US INT64_C(3600000000) /* how long a lost result waits for a retry */
 
 static struct str describe(const struct request *request, enum problem problem);
 
@@ -214,8 +213,8 @@ static void note(const struct request *request, struct enclosing_call *call, enu
 		    : operation_id_equal(&call->open.operation, &result->id)) {
 		call->open = note_of(request);
 		call->problem = problem;
-		snprintf(call->refusal, sizeof(call->refusal), "%.*s",
-			 STR_ARG(str_cut(refusal, sizeof(call->refusal) - 1)));
+		if (call->stage == CALL_AT_SERVER && !str_equal(call->refusal, refusal))
+			call->refusal = arena_str(call->mem, refusal);
 	}
 }
 
@@ -239,12 +238,13 @@ void enclosing_call_note(struct request *request)
 static const char *lead_of(const struct request *request, enum problem problem)
 {
 	if (problem == PROBLEM_POSSIBLE_REPEAT)
-		return request->result.problem.lead ? request->result.problem.lead : MAY_BE_MADE;
+		return request->result.problem.lead ? request->result.problem.lead : CALL_NOT_SENT;
 	if (problem == PROBLEM_OPERATION_RUNNING)
-		return "This write is still in progress. Calling again, unchanged, waits for its "
-		       "result.";
-	return MAY_BE_MADE "Do not reword it or make it another way. Call again, unchanged, "
-			   "to find out.";
+		return CALL_RUNNING;
+	if (enclosing_call_decides(request) || request_confirms(request))
+		return wording_lead_of_wait(request, &request->result.problem);
+	return "This write may have been made. Do not reword it or make it another way." SAME_CALL
+	       " waits for the outcome, and makes the write only if it proves missing.";
 }
 
 static struct str describe(const struct request *request, enum problem problem)

@@ -15,7 +15,7 @@
 
 struct request;
 
-enum { CALL_REFUSAL_SIZE = 1536, CALL_WRITE_SIZE = 200, CALL_GIVEN_MAX = 1024 };
+enum { CALL_WRITE_SIZE = 200, CALL_GIVEN_MAX = 1024 };
 
 enum call_tie {
 	TIE_ONLY,      /* no other call can have made the write */
@@ -47,6 +47,7 @@ struct enclosing_call {
 	struct list link;
 	struct str run; /* that carries the server's requests; empty if it was never linked */
 	uint64_t number;
+	struct arena *mem;
 	int64_t sent_us;      /* monotonic */
 	int64_t ends_us;      /* of mcp.wait, which restarts when the call is lost */
 	struct buf arguments; /* canonical JSON, while it is linked */
@@ -70,7 +71,7 @@ struct enclosing_call {
 
 	struct call_note open; /* the last write that was left open */
 	enum problem problem;  /* or none */
-	char refusal[CALL_REFUSAL_SIZE];
+	struct str refusal;    /* in `mem`, and only while the server has the call */
 };
 
 /* The calls that may have made a request. They may have ended since. */

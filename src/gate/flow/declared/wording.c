@@ -26,9 +26,10 @@
 #define CHECK_UNCHANGED "Check first whether it was made. Do not change its arguments"
 #define IN_SECONDS	" in %d s or later"
 #define MAY_BE_SENT	"This write may have been made, or may still be sent. " RETRY_UNCHANGED
-#define RUNNING_CALL                                                                               \
-	"This write is still in progress. Calling again, unchanged, waits for its result."
-#define NOT_BY_ITSELF "The gateway will not send the write by itself."
+#define BY_EARLIER	" by an identical earlier call"
+#define MAY_BE_HIDDEN	" It can still appear, and a server's cached list may hide it."
+#define IS_SENT		" is sent%s, and makes a second write if the first was made."
+#define NOT_BY_ITSELF	"The gateway will not send the write by itself."
 
 enum { LEAD_MAX = 1024, HOUR_MS = 60 * 60 * 1000 };
 enum { ERROR_QUOTE_MAX = 200, RESULT_QUOTE_MAX = 500 };
@@ -230,22 +231,69 @@ static const char *unknown_opening(const struct request *request,
 	       "held. " CHECK_UNCHANGED;
 }
 
+static const char *after_approval(const struct request *request)
+{
+	return request->command.operation.is_asked ? " after a new approval" : "";
+}
+
+/* What the same call does next. Without a scan or a probe, nothing proves a write missing. */
+static struct str next_after_wait(const struct request *request, int after_s)
+{
+	const struct rule_inquiry *probe = &request->policy.action->probe;
+	struct str from = STR("");
+
+	if (is_being_recovered(request) || probe->get.len || probe->scan.is_declared)
+		return STR(
+			" waits for the outcome, and makes the write only if it proves missing.");
+	if (after_s > 1 && request->decided.verdict != RETRY_AWAIT_COMMIT)
+		from = arena_printf(request->mem, IN_SECONDS, after_s);
+	return arena_printf(request->mem, "%.*s only waits. One more" IS_SENT, STR_ARG(from),
+			    after_approval(request));
+}
+
+const char *wording_lead_of_wait(const struct request *request, const struct problem_facts *problem)
+{
+	const char *fact = "This write may have been made, and can still appear.";
+
+	if (request_owns_write(request))
+		fact = "This write may have been made." MAY_BE_HIDDEN;
+	else if (request->decided.verdict == RETRY_AWAIT_COMMIT || request->recovers_itself)
+		fact = arena_printf(request->mem, "%s The gateway's wait for it has %d s left.",
+				    fact, problem->after_s)
+			       .at;
+	return arena_printf(request->mem, "%s%s A reworded call may duplicate it." SAME_CALL "%.*s",
+			    fact, request_owns_write(request) ? "" : CALL_NOT_SENT,
+			    STR_ARG(next_after_wait(request, problem->after_s)))
+		.at;
+}
+
+/* A tool's result may say that it did nothing, as after a declined confirmation. */
+static const char *lead_of_repeat(const struct request *request)
+{
+	const char *fact = "This write may have been made" BY_EARLIER "." MAY_BE_HIDDEN;
+
+	if (request->result.state != STATE_UNKNOWN && wording_shows_effect(request))
+		fact = "This write was already made" BY_EARLIER ".";
+	else if (request->result.state != STATE_UNKNOWN)
+		fact = "This write was completed" BY_EARLIER ", unless its result says otherwise.";
+	else if (request->scan && request->scan->verdict == SCAN_FOUND)
+		fact = "This write seems to have been made" BY_EARLIER ", despite its error.";
+	return arena_printf(request->mem, "%s" CALL_NOT_SENT SAME_CALL IS_SENT, fact,
+			    after_approval(request))
+		.at;
+}
+
 /* `from` is empty if a repeat is sent at once. */
 static const char *lead_of_hold(const struct request *request, const struct problem_facts *problem,
 				const char *from)
 {
 	if (request_confirms(request) && wording_has_hold(request))
-		return arena_printf(request->mem,
-				    "%s. " NOT_BY_ITSELF
-				    " The same request%s waits for a late write, "
-				    "and is refused once if it may make a second write.",
-				    unknown_opening(request, problem), from ? from : "")
-			.at;
+		return wording_lead_of_wait(request, problem);
 	return arena_printf(request->mem,
 			    "%s. " NOT_BY_ITSELF " If you repeat the same request%s, it is sent%s, "
 			    "and may make a second write.",
 			    unknown_opening(request, problem), from ? from : "",
-			    request->command.operation.is_asked ? " after a new approval" : "")
+			    after_approval(request))
 		.at;
 }
 
@@ -259,8 +307,9 @@ static bool explain_hold(const struct request *request, struct problem_facts *pr
 	if (!problem_is_unknown(problem->problem) || !end_ms)
 		return false;
 	hold_ms = request->policy.action->unique.hold_ms;
-	problem->after_s = MAX(request->role == AS_SENDER ? problem->after_s : 0,
-			       seconds_until(request, end_ms));
+	problem->after_s =
+		MAX(request->role == AS_SENDER || request->recovers_itself ? problem->after_s : 0,
+		    seconds_until(request, end_ms));
 	time_format(end_ms, when);
 	if (hold_ms && problem->ends_by_itself)
 		from = arena_printf(request->mem, IN_SECONDS, problem->after_s).at;
@@ -289,6 +338,9 @@ static const char *lead_of_unknown(const struct request *request,
 	const char *key =
 		problem->ends_by_itself ? " or idempotency key" : " or a new idempotency key";
 
+	if (request_confirms(request) && is_being_recovered(request) &&
+	    !planned_send_exists(request))
+		return wording_lead_of_wait(request, problem);
 	if (request->recovers_itself)
 		next = arena_printf(request->mem, "%sRetry the same request in %d s.",
 				    problem_advice(problem) == ADVICE_SAME_KEY
@@ -406,7 +458,11 @@ static const char *lead_of(const struct request *request, const struct request_r
 	case PROBLEM_APPROVAL_PENDING:
 		return lead_of_approval(request);
 	case PROBLEM_OPERATION_RUNNING:
-		return request->input.is_tool_call ? RUNNING_CALL : fixed_lead(problem);
+		return request->input.is_tool_call || request_confirms(request)
+			       ? CALL_RUNNING
+			       : fixed_lead(problem);
+	case PROBLEM_POSSIBLE_REPEAT:
+		return lead_of_repeat(request);
 	case PROBLEM_KEY_EXPIRED:
 	case PROBLEM_HEADERS_CHANGED:
 		return lead_by_state(request, STATE_UNKNOWN);

@@ -4,6 +4,11 @@
 
 #include "gate/flow/request.h"
 
+/* A model is told first what became of the write, and then what its next call does. */
+#define CALL_NOT_SENT " This call was not sent."
+#define SAME_CALL     " The same call again"
+#define CALL_RUNNING  "This write is still in progress." SAME_CALL " waits for its result."
+
 /*
  * Gives the result's problem its lead, unless it has one, and appends the operator's command to its
  * detail, unless it refuses a tool call and ends by itself. The texts live in the request's memory.
@@ -13,6 +18,10 @@ void wording_complete(const struct request *request, struct request_result *resu
 
 /* Is the request's write unknown, and is its retry sent after the action's `hold`? */
 bool wording_has_hold(const struct request *request);
+
+/* The lead of a model's unknown write that needs no operator. */
+const char *wording_lead_of_wait(const struct request *request,
+				 const struct problem_facts *problem);
 
 /* For `possible-repeat`: what a scan saw, and for an HTTP write its response. Lines begin with \n.
  */

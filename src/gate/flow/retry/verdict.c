@@ -186,17 +186,11 @@ static enum step refuse_once(struct request *request)
 {
 	struct problem_facts *problem = &request->result.problem;
 
-	refuse(request, OUTCOME_REFUSED, PROBLEM_POSSIBLE_REPEAT, NULL);
-	if (request->result.state == STATE_UNKNOWN) {
-		after_hold_explain(request);
-		return STEP_ANSWER;
-	}
-	problem->lead =
-		"An identical call already returned a result, so this call was not sent. Check "
-		"that result first, and use it if this was a retry. Calling again sends the call, "
-		"and makes a second write if the first made one.";
-	problem->detail = "Do that only if a second one is wanted, or if the result says that "
-			  "nothing was done.";
+	refuse(request, OUTCOME_REFUSED, PROBLEM_POSSIBLE_REPEAT,
+	       request->result.state == STATE_UNKNOWN ? NULL : "Repeat it only if that is wanted.");
+	/* An HTTP client would retry unasked. */
+	problem->has_advice = request->result.state == STATE_UNKNOWN && request->input.is_tool_call;
+	problem->advice = ADVICE_SAME_KEY;
 	return STEP_ANSWER;
 }
 

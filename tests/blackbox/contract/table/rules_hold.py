@@ -15,7 +15,7 @@ NO_HOLD = PER_CONTENT | {'hold': '0s'}
 def is_told(job: Job, **options: object) -> None:
     """A model reads a tool's errors, so its next call is refused once."""
     if 'mcp' in job.entrance.features:
-        job.is_refused('possible-repeat', 'Check now', 'Calling again sends', **options)
+        job.is_refused('possible-repeat', 'may have been made', 'The same call again is sent', **options)
 
 
 @row(unique=NO_HOLD)
@@ -34,8 +34,8 @@ def hold_0s_tells_the_first_request_that_its_retry_is_sent(job: Job) -> None:
     job.bank.will(LOST)
     lost = job.request(1)
     assert lost.problem == 'outcome-unknown'
-    assert 'may make a second write.' in lost.text
-    assert ('If you repeat the same request, it is sent' in lost.text) != ('mcp' in job.entrance.features)
+    assert ('The same call again only waits. One more is sent, and makes a second write' if 'mcp' in job.entrance.features
+            else 'If you repeat the same request, it is sent, and may make a second write.') in lost.text
     assert not re.search('held|operator|Tell the user', lost.text), lost.text
     assert not lost.http or (lost.http.status, lost.http.get('Retry-After')) == (504, '1')
     is_told(job)
@@ -87,8 +87,8 @@ def hold_is_shorter_than_for(job: Job) -> None:
     made = job.is_sent(amount=50)
     with job.entrance.clock.paused():
         job.gets(500, key=(key := new_key()))
-        held = job.is_refused('outcome-unknown', 'will not send the write by itself', 'may make a second write',
-                              key=key)
+        words = 'was not sent' if 'mcp' in job.entrance.features else 'will not send the write by itself'
+        held = job.is_refused('outcome-unknown', words, 'a second write', key=key)
     seconds = int(re.search(r'in (\d+) s or later', held.text)[1])
     assert ('later (from 20' in held.text) == bool(held.http)
     assert 1 <= seconds <= KEY_SECONDS + 1 and (not held.http or held.http.get('Retry-After') == str(seconds))

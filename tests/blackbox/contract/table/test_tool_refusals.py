@@ -16,7 +16,7 @@ from .rules import ALWAYS, BY_INVOICE, PROBED, RENEWED, new_key
 from .rules_content import PER_CONTENT
 
 ERROR = {'message': 'the branch is missing'}
-RUNNING = 'This write is still in progress. Calling again, unchanged, waits for its result. Counterfoil: '
+RUNNING = 'This write is still in progress. The same call again waits for its result. Counterfoil: '
 SLOW_PROBE = PROBED | {'probe': PROBED['probe'] | {'settle': '5m', 'every': '1m'}}
 LOCKED = {'unique': {'by': ['invoice', 'amount']}, 'fields': PROBED['fields']}
 ACTIONS = {
@@ -32,6 +32,7 @@ ACTIONS = {
     'asked': {'unique': PER_CONTENT | {'hold': '0s'}, 'approval': ALWAYS},
     'asked_held': {'unique': PER_CONTENT | {'hold': '365d'}, 'approval': ALWAYS},
 }
+WARNINGS = {'held': 'A reworded call may duplicate it', 'lapsing': 'Check first', 'probed': 'Check first'}
 pytestmark = pytest.mark.every_case
 
 
@@ -86,10 +87,10 @@ def ends_with_its_server(job):
 
 
 @pytest.mark.parametrize('name, longest', [('held', 60), ('lapsing', 600)])
-def test_held_call_is_told_to_check_first_and_when_to_repeat(gateway, name, longest):
+def test_held_call_is_warned_and_told_when_to_repeat(gateway, name, longest):
     job = Job(gateway, name, '')
     fails(job)
-    held = job.is_refused('outcome-unknown', 'may have been made', 'Check first', 'may make a second write')
+    held = job.is_refused('outcome-unknown', 'may have been made', WARNINGS[name], 'a second write')
     assert ERROR['message'] in is_brief(held, has_quote=True)
     assert longest - 30 < int(re.search(r'in (\d+) s or later', held.text)[1]) <= longest
 
@@ -101,13 +102,13 @@ def test_lost_response(gateway, name):
     ends_with_its_server(job)
     for refusal in lost, job.is_refused('outcome-unknown'):
         is_brief(refusal)
-        assert 'Check first' in refusal.text
+        assert WARNINGS[name] in refusal.text
 
 
 def test_longest_hold_text(gateway):
     job = Job(gateway, 'asked_held', '')
     fails_after_approval(job)
-    is_brief(job.is_refused('outcome-unknown', 'after a new approval, and may make a second write.'), has_quote=True)
+    is_brief(job.is_refused('outcome-unknown', 'after a new approval, and makes a second write if'), has_quote=True)
 
 
 def test_write_that_the_gateway_may_send_again(gateway):
@@ -186,7 +187,7 @@ def test_cap_and_possible_repeat(gateway):
     job.request(1)
     is_brief(job.is_refused('cap-exceeded', 'The period ends at', invoice='another'))
     job.request(1, name='plain')
-    quote = is_brief(job.is_refused('possible-repeat', 'Check that result first', name='plain'), has_quote=True)
+    quote = is_brief(job.is_refused('possible-repeat', 'unless its result says otherwise', name='plain'), has_quote=True)
     assert job.bank.writes[-1][1].body['id'] in quote
 
 
@@ -194,7 +195,7 @@ def test_new_approval_names_the_unknown_write_and_quotes_its_error(gateway):
     job = Job(gateway, 'asked', '')
     first = fails_after_approval(job)
     is_brief(first)
-    is_brief(job.is_refused('possible-repeat', 'Check now', 'after a new approval'), has_quote=True)
+    is_brief(job.is_refused('possible-repeat', 'can still appear', 'after a new approval'), has_quote=True)
     assert 'earlier' not in first.text and 'earlier' not in job.is_refused('approval-pending', amount=50).text
     for _ in range(2):
         second = job.is_refused('approval-pending', 'Do not approve it yourself', 'Check first', first.operation)
@@ -216,7 +217,7 @@ def test_new_approval_names_an_unknown_write_without_a_response(gateway):
     job = Job(gateway, 'asked', '')
     first = fails_after_approval(job, LOST)
     ends_with_its_server(job)
-    is_brief(job.is_refused('possible-repeat', 'Check now'))
+    is_brief(job.is_refused('possible-repeat', 'can still appear'))
     is_brief(job.is_refused('approval-pending', 'Check first', first.operation))
     job.resolve(first, '--did-not')
     assert first.operation not in job.is_refused('approval-pending').text

@@ -80,7 +80,7 @@ def test_open_write(gateway):
     job = Job(gateway, 'locked', '')
     finish = job.hold(500)
     begins(job.is_refused('operation-running'), 'This write is still in progress' + (
-        '. Calling again' if 'mcp' in gateway.features else '. To get its result'))
+        '. The same call again' if 'mcp' in gateway.features else '. To get its result'))
     begins(job.is_refused(None, amount=1), 'This request was not sent, because another write has locked')
     lost = finish()
     assert 'op resolve' in begins(job.is_refused('outcome-unknown', 'do not run'),
@@ -149,8 +149,8 @@ def test_held_retry_is_told_that_the_gateway_will_not_send_it(gateway) -> None:
 def test_declined_confirmation_is_not_called_a_write(gateway) -> None:
     job, declined = Job(gateway, 'deploy', ''), {'message': 'Not deployed.'}
     job.gets(200, declined)
-    begins(job.is_refused('possible-repeat', 'nothing was done', 'The earlier call returned', 'Not deployed.'),
-           'An identical call already returned a result, so this call was not sent.')
+    begins(job.is_refused('possible-repeat', 'if the first was made', 'The earlier call returned', 'Not deployed.'),
+           'This write was completed by an identical earlier call, unless its result says otherwise.')
     job.is_sent()
     job.gets(200, declined, name='pay')
     begins(job.is_refused('request-differs', name='pay', amount=490), 'This write was already sent, and the tool')
