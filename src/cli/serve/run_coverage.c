@@ -77,10 +77,10 @@ static bool report_actions(struct run_shared *shared)
 bool run_coverage_report(struct proxy_listener *listener, struct buf *out_brief)
 {
 	const struct link *link = listener->link;
-	/* An interrupted or resumed task leaves steps out, so only a stray write is a sign. */
+	/* A task or an interrupted run may skip steps. Then only a stray write is a sign. */
 	bool is_telling =
 		link->shared->coverage.has_unprotected_write ||
-		(link->shared->report.has_succeeded && link->shared->task_age != TASK_AGE_RESUMED);
+		(link->shared->report.has_succeeded && link->shared->task_age == TASK_AGE_UNKNOWN);
 	bool has_any =
 		is_telling && link->shared->counters.requests && report_actions(link->shared);
 	/* Any other run has the hosts of a `serve` that it has found. */
