@@ -433,11 +433,11 @@ static bool ask_choice(struct init_choices *choices, struct init_write *write)
 static void complete_for_model(struct init_choices *choices, struct init_write *write)
 {
 	const struct traced_request *request = write->request;
+	struct str route = shape_guess_names(write->route, request->response, choices->mem);
 
 	if (request->kind == TRACED_HTTP && !request->action.len)
 		widen(choices, write,
-		      str_after(shape_guess_names(write->route, request->response, choices->mem),
-				STR(" ")));
+		      shape_declared(str_after(route, STR(" ")), NULL, 0, NULL, choices->mem));
 	if (!choices->all.max_wait.len)
 		choices->all.max_wait = STR(INIT_MODEL_WAIT);
 	if (request->key) /* its profile resends it safely */

@@ -11,10 +11,9 @@
 #include "core/rules/inquiry.h"
 #include "core/text.h"
 #include "drill/command/shape.h"
-#include "drill/search/search.h"
 #include "http/http.h"
 
-enum { LISTS_MAX = 48, SOURCES_MAX = SHAPE_FIELDS_MAX + ROUTE_SEGMENTS_MAX, SCOPES_MAX = 6 };
+enum { LISTS_MAX = 48, SOURCES_MAX = SHAPE_FIELDS_MAX + ROUTE_SEGMENTS_MAX };
 enum { STEM = 4, SMALL_DIGITS = 4, OPTION_MAX = 40 };
 
 struct guess {
@@ -114,15 +113,15 @@ static void add(struct guess *it, struct str path, struct str query)
 /* As `include=notes` is. A filter has a value of the write, or an ID or date of its own. */
 static bool may_be_option(const struct guess *it, struct query_pair pair)
 {
-	struct str known = arena_printf(it->mem, " %.*s %.*s ", STR_ARG(it->write->payload.body),
-					STR_ARG(it->write->response));
+	bool is_filter = pair.text.len > OPTION_MAX;
 
 	query_decode(&pair.value, true, it->mem);
-	for (size_t i = 0; i < pair.value.len; i++) {
-		if (ascii_is_digit(pair.value.at[i]))
-			return false;
-	}
-	return pair.text.len <= OPTION_MAX && !search_has_constant(known, pair.value, it->mem);
+	for (size_t i = 0; i < pair.value.len; i++)
+		is_filter |= ascii_is_digit(pair.value.at[i]);
+	for (const struct source *source = it->sources; source < it->end; source++)
+		is_filter |= text_contains_nocase(source->value, pair.value);
+	return !is_filter && !str_contains(it->write->response,
+					   arena_printf(it->mem, "\"%.*s\"", STR_ARG(pair.value)));
 }
 
 static void add_read(struct guess *it, const struct traced_request *read, bool only_scoped)
@@ -188,7 +187,6 @@ static struct str parent_of_location(const struct guess *it)
 static void add_scopes(struct guess *it, const struct rule_unique *key)
 {
 	struct str last = without_json(it->route), query = STR("");
-	size_t count = 0;
 
 	last.len -= str_ends_with(last, STR("/"));
 	last = inquiry_last_step(last);
@@ -205,7 +203,7 @@ static void add_scopes(struct guess *it, const struct rule_unique *key)
 	}
 	add(it, it->route, query);
 	for (const struct source *field = it->fields; !key->count && field < it->end; field++) {
-		if (str_is_word(field->value, "-_.:@#") && count++ < SCOPES_MAX)
+		if (str_is_word(field->value, "-_.:@#"))
 			add(it, it->route,
 			    arena_printf(it->mem, "%.*s=%s", STR_ARG(field->name),
 					 field->placeholder.at));

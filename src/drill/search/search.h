@@ -37,10 +37,6 @@ const char *search_follow_request(struct str lines, struct str route, const stru
  */
 bool search_selects_list(const struct action *action, struct str name);
 
-/* Whether a value in this JSON or form has the word, in any case. The text ends with white space.
- */
-bool search_has_constant(struct str text, struct str word, struct arena *mem);
-
 /* As a YAML string. */
 const char *search_quote(struct str text, struct arena *mem);
 

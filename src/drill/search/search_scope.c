@@ -124,18 +124,6 @@ static bool has_constant(struct str text, struct str value)
 	return false;
 }
 
-bool search_has_constant(struct str text, struct str word, struct arena *mem)
-{
-	struct buf lower;
-
-	buf_init(&lower, text.len + word.len);
-	text_append_lower(&lower, text);
-	text_append_lower(&lower, word);
-	text = text_take(&lower, mem);
-	return !text.at || has_constant(str_of(text.at, text.len - word.len),
-					str_from_index(text, text.len - word.len));
-}
-
 /* `texts` are the search, its decoded form and the route. Returns a pointer into
  * `value`, whose `at` is NULL if no part is a constant. The JSON depth limit bounds the recursion.
  */
