@@ -45,7 +45,8 @@ def test_each_error_is_followed_by_one_refusal(host: Host, reply: object) -> Non
         refusal = client.call(reply=reply)
         assert is_refused(refusal) and refusal['isError'] and host.effects() == effects
         assert operation(refusal)['retry']['advice'] == 'same_key'
-        assert all(part in text(refusal) for part in ('can still appear', 'The same call again is sent', '504 Gateway Timeout'))
+        assert all(part in text(refusal)
+                   for part in ('can still appear', 'The same call again is sent', '504 Gateway Timeout'))
 
 
 def test_refusal_and_every_overlapping_call_wait_ten_times_as_long_as_the_call_took(host: Host) -> None:

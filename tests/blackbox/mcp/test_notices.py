@@ -37,7 +37,8 @@ def post(client: Client, result: object = MADE, **arguments: Any) -> Result:
     return client.call('post', ref='a', reply={'result': result}, **arguments)
 
 
-EARLIER = 'This write was completed once, by an earlier call', 'This write succeeded, and was made once, by an earlier call'
+EARLIER = ('This write was completed once, by an earlier call',
+           'This write succeeded, and was made once, by an earlier call')
 
 
 def posts(host: Host) -> int:

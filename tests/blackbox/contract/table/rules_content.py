@@ -13,7 +13,8 @@ FOR_A_WHILE = PER_CONTENT | {'for': f'{KEY_SECONDS}s'}
 def is_sent_again(job, first, **options):
     """An intended repeat, for which a tool must be called twice."""
     if not first.http:
-        job.is_refused('possible-repeat', 'by an identical earlier call', 'makes a second write', first.body['id'], **options)
+        job.is_refused('possible-repeat', 'by an identical earlier call', 'makes a second write', first.body['id'],
+                       **options)
     return job.is_sent(**options)
 
 

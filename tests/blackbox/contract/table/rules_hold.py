@@ -34,7 +34,8 @@ def hold_0s_tells_the_first_request_that_its_retry_is_sent(job: Job) -> None:
     job.bank.will(LOST)
     lost = job.request(1)
     assert lost.problem == 'outcome-unknown'
-    assert ('The same call again only waits. One more is sent, and makes a second write' if 'mcp' in job.entrance.features
+    assert ('The same call again only waits. One more is sent, and makes a second write'
+            if 'mcp' in job.entrance.features
             else 'If you repeat the same request, it is sent, and may make a second write.') in lost.text
     assert not re.search('held|operator|Tell the user', lost.text), lost.text
     assert not lost.http or (lost.http.status, lost.http.get('Retry-After')) == (504, '1')

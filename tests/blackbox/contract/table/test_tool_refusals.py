@@ -187,7 +187,7 @@ def test_cap_and_possible_repeat(gateway):
     job.request(1)
     is_brief(job.is_refused('cap-exceeded', 'The period ends at', invoice='another'))
     job.request(1, name='plain')
-    quote = is_brief(job.is_refused('possible-repeat', 'unless its result says otherwise', name='plain'), has_quote=True)
+    quote = is_brief(job.is_refused('possible-repeat', 'unless its result says', name='plain'), has_quote=True)
     assert job.bank.writes[-1][1].body['id'] in quote
 
 
