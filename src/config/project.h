@@ -57,7 +57,8 @@ struct settings *settings_copy(struct settings *original);
 /* A process-wide setting in which `wanted` differs from a background gateway's; or NULL. */
 const char *settings_conflict(const struct settings *running, const struct settings *wanted);
 
-/* Whether an action is `per: task`. */
+/* Whether an action is `per: task`, and whether a route has `confirm`. */
 bool settings_need_task(const struct settings *settings);
+bool settings_want_task(const struct settings *settings);
 
 #endif

@@ -11,7 +11,7 @@
 
 #include <stdio.h>
 
-enum { MESSAGE_MAX = 8192 };
+enum { MESSAGE_MAX = 64 * 1024 };
 enum { MESSAGE_FAULTS_MAX = 3 }; /* validation errors quoted in `message` */
 
 static_assert((int)PROBLEM_COUNT <= (int)METRICS_PROBLEMS, "every problem has its counter");
@@ -535,7 +535,7 @@ void problem_message(struct buf *out, const struct problem_facts *facts)
 	struct buf titled;
 
 	if (facts->brief) {
-		buf_append_str(out, str_from(facts->brief));
+		buf_printf(out, "%s%.*s", facts->brief, STR_ARG(facts->evidence));
 		return;
 	}
 	if (!lead.len) {
@@ -544,9 +544,11 @@ void problem_message(struct buf *out, const struct problem_facts *facts)
 	}
 	buf_append_str(out, lead);
 	if (facts->lead) {
-		if (!rest.len && problem_advice(facts) == ADVICE_STOP)
+		if (!rest.len && problem_advice(facts) == ADVICE_STOP &&
+		    facts->problem != PROBLEM_POSSIBLE_REPEAT)
 			rest = str_from(problem_kind(facts->problem)->help);
-		buf_printf(out, "%s%.*s", rest.len ? " " : "", STR_ARG(rest));
+		buf_printf(out, "%s%.*s%.*s", rest.len ? " " : "", STR_ARG(rest),
+			   STR_ARG(facts->evidence));
 		return;
 	}
 	/* Many of these texts repeat the lead's first sentence. */

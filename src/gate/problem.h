@@ -139,6 +139,7 @@ struct problem_facts {
 	bool prefers_json;  /* error_format: json */
 	const char *lead;   /* what happened, and what the caller should do; NULL: the kind's own */
 	const char *brief;  /* the whole message, for a model behind an MCP server; or NULL */
+	struct str evidence;  /* lines about earlier writes, which end the message; or empty */
 	bool ends_by_itself;  /* it refuses a tool call, and needs no operator */
 	int64_t finish_by_ms; /* the gateway finishes the write until then, without a retry; or 0 */
 };

@@ -65,6 +65,7 @@ struct run_shared {
 	bool has_attached;
 	bool is_background;
 	bool needs_task;	       /* it has none, and the file has a `per: task` action */
+	bool wants_task;	       /* likewise, a route with `confirm` */
 	struct egress upstream_egress; /* for a nested run, that of the outer one */
 
 	struct run_identity identity; /* the run writes it before its first handover */

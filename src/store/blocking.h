@@ -84,6 +84,9 @@ static inline bool blocking_must_list(const struct store_operation *record, bool
 bool blocking_is_tool_error(const struct store_operation *record,
 			    const struct store_answer *answer);
 
+/* The same for any tool call. */
+bool record_has_tool_error(const struct store_operation *record, const struct store_answer *answer);
+
 /* Likewise, but its user stopped it, and it got no response. Also reads reason_code. */
 bool record_is_stopped_call(const struct store_operation *record);
 

@@ -70,6 +70,9 @@ enum store_kind {
 
 	STORE_ERASE_OPERATION, /* see store_erasure */
 
+	STORE_CONFIRM_NOTE,	   /* see store_confirm_note */
+	STORE_CLIENT_LEFT, /* before it had the result of operation.id, which has `confirm` */
+
 	STORE_ACKNOWLEDGE,   /* end the restore hold; see `administration`. STORE_ABSENT: none */
 	STORE_SNAPSHOT,	     /* SQLite only; see sqlite/snapshot.h. STORE_LOST: it has failed */
 	STORE_EXCLUDE_OLDER, /* SQLite only: apply the migration that release 0.10.0 cannot use */
@@ -570,6 +573,7 @@ struct store_command {
 		struct store_requests requests;
 		struct store_purge purge;
 		struct store_erasure erasure;
+		struct store_confirm_note refusal;
 		struct store_survey survey;
 		uint64_t counts[STATE_COUNT]; /* STORE_COUNT_STATES: out */
 		struct store_keep keep;	      /* also STORE_DROP */

@@ -10,6 +10,7 @@
 #define STORE_DECLARED_H
 
 #include "core/rules/declared/retry.h"
+#include "store/confirm.h"
 #include "store/named.h"
 #include "store/record.h"
 #include "store/reservation.h"
@@ -75,6 +76,8 @@ struct store_declared {
 	bool is_in_call;       /* with a hold of 0: see record_is_in_call() */
 	bool is_left_to_model; /* see record_is_left_to_model() */
 
+	struct store_confirm confirm;
+
 	enum declared_step step;
 	int64_t seen; /* `found` of the claim that the step was decided from */
 	struct operation_id target;
@@ -99,5 +102,12 @@ struct store_declared {
 	int64_t found;	       /* out: a digest of the hits; 0 if there is none */
 	int64_t found_ms;      /* out: when they were read */
 };
+
+/* Does its send follow or replace an equal write? Then it is no rewording of another. */
+static inline bool declared_is_retry(const struct store_declared *claim)
+{
+	return !operation_id_equal(&claim->target, &(struct operation_id){}) ||
+	       !operation_id_equal(&claim->follows, &(struct operation_id){});
+}
 
 #endif

@@ -119,6 +119,8 @@ enum {
 
 	STORE_PAUSED = 30, /* claim with must_not_send: nothing was recorded */
 
+	STORE_UNCONFIRMED = 31, /* claim: nothing was recorded; see store_confirm */
+
 	/* claim, or a move that resumes: no operation was recorded or changed. */
 	STORE_OVER_CAP = 40,   /* see `view.cap` */
 	STORE_CAP_AMOUNT = 41, /* no period could admit its amount */

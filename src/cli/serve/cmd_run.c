@@ -307,6 +307,8 @@ static int attach_and_announce(struct supervision *run)
 	if (status == EXIT_DONE && run->link.shared->needs_task)
 		command_message(
 			"warning: without a task, `per: task` writes get 422; add --task ID");
+	else if (status == EXIT_DONE && run->link.shared->wants_task)
+		command_message("warning: without a task, a restart repeats writes; add --task ID");
 	return status;
 }
 

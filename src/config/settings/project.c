@@ -112,3 +112,12 @@ bool settings_need_task(const struct settings *settings)
 	}
 	return false;
 }
+
+bool settings_want_task(const struct settings *settings)
+{
+	for (size_t i = 0; i < settings->action_count; i++) {
+		if (settings->actions[i].unique.confirms && !settings->actions[i].tool.len)
+			return true;
+	}
+	return false;
+}

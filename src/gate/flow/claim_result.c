@@ -12,6 +12,7 @@
 
 #include "base/err.h"
 #include "core/rules/downstream_key.h"
+#include "gate/flow/confirm/confirm.h"
 #include "gate/flow/declared/declared.h"
 #include "gate/flow/declared/earlier.h"
 #include "gate/flow/keys/claim_server.h"
@@ -98,6 +99,8 @@ static enum step claimed(struct request *request)
 		return step_approve_or_wait(request);
 	}
 	request->role = AS_SENDER;
+	if (request->is_gone)
+		confirm_note_left(request);
 	return request->lookup.len ? STEP_LOOKUP : STEP_SEND;
 }
 
@@ -233,6 +236,8 @@ enum step step_claim_finish(struct request *request)
 	case STORE_EXPIRED:
 	case STORE_CREDENTIAL_CHANGED:
 		return retry_step(request);
+	case STORE_UNCONFIRMED:
+		return confirm_begin(request);
 	case FAIL_UNCERTAIN:
 		return uncertain(request);
 	default:

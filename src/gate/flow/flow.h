@@ -15,7 +15,8 @@
  * lets the sender wait for one probe after settle. admit follows a claim that met a pause. review
  * lets a run's report read the store before a replay. deliver may come before answer and finish, to
  * store whether a client gets the result of a write that is unique per content. scan looks for an
- * unknown write in a list, for a model to read.
+ * unknown write in a list, for a model to read. confirm lists earlier writes for a model, after a
+ * claim that would send its request or refuses it once.
  *
  * A step does its part and says where to go; one that has to wait says so, and whoever wakes
  * it calls flow_wake() and does nothing else. The machine refuses a move that the table does
@@ -49,6 +50,7 @@ enum step {
 	STEP_PAUSE,
 	STEP_RECOVER,
 	STEP_SCAN,
+	STEP_CONFIRM,
 	STEP_REVIEW,
 	STEP_DELIVER,
 	STEP_ANSWER,
@@ -105,6 +107,8 @@ enum step step_recover_start(struct request *request);
 enum step step_recover_finish(struct request *request);
 enum step step_scan_start(struct request *request);
 enum step step_scan_finish(struct request *request);
+enum step step_confirm_start(struct request *request);
+enum step step_confirm_finish(struct request *request);
 enum step step_review(struct request *request);
 enum step step_deliver_start(struct request *request);
 enum step step_deliver_finish(struct request *request);

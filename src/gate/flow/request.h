@@ -138,6 +138,11 @@ struct request {
 	struct write_scan *scan; /* or NULL */
 	struct scan_step *scan_step;
 
+	/* confirm/confirm.c */
+	struct confirmation *confirmation; /* or NULL */
+	bool is_watched;		   /* the store is to learn if its client leaves */
+	bool is_noting_left;
+
 	/* step_60_send */
 	struct buf lines; /* as they go upstream; see request_lines() */
 	struct forward forward;

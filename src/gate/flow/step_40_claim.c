@@ -14,6 +14,7 @@
 #include "core/rules/template.h"
 #include "core/token.h"
 #include "gate/caller/access.h"
+#include "gate/flow/confirm/confirm.h"
 #include "gate/flow/declared/declared.h"
 #include "gate/flow/declared/earlier.h"
 #include "gate/flow/inbox.h"
@@ -319,6 +320,8 @@ enum step step_claim_start(struct request *request)
 	    earlier_add_to_claim(request) != 0 || step_admit_add_to_claim(request) != 0 ||
 	    (request->face->before_claim && request->face->before_claim(request) != 0))
 		return request_problem(request, PROBLEM_OVERLOADED, NULL);
+	if (request->declared)
+		confirm_add_to_claim(request);
 	if (!request->command.operation.summary.len)
 		request->command.operation.summary = value_summary(request);
 	if (request->role != AS_SUBMITTER) /* its write was accepted, so it cannot be refused now */

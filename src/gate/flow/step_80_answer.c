@@ -5,6 +5,7 @@
  * upstream's first or its replay), and the end of one that was piped. The answer is over when the
  * client's socket has taken it all, or the client has gone.
  */
+#include "gate/flow/confirm/confirm.h"
 #include "gate/flow/declared/declared.h"
 #include "gate/flow/declared/enclosing_call.h"
 #include "gate/flow/declared/planned_send.h"
@@ -59,6 +60,8 @@ enum step step_answer_start(struct request *request)
 {
 	if (request->is_answered)
 		return after(request);
+	if (request->is_watched && !request->declared->stored_report && request_has_left(request))
+		confirm_note_left(request);
 	if (request->is_piped) {
 		end_piped(request);
 		return FLOW_WAITS;

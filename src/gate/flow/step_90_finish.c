@@ -7,6 +7,7 @@
  * the log says it all, without anything secret.
  */
 #include "gate/caller/account.h"
+#include "gate/flow/confirm/confirm.h"
 #include "gate/flow/declared/declared.h"
 #include "gate/flow/recognise.h"
 #include "gate/flow/request.h"
@@ -209,10 +210,12 @@ enum step step_finish_start(struct request *request)
 	note_attempt(request);
 	count(request);
 	log_request(request);
-	return request->waiter_state ? step_wait_leave(request) : end(request);
+	if (request->delivery == DELIVERY_FAILED)
+		confirm_note_left(request);
+	return request->is_noting_left ? FLOW_WAITS : step_finish_finish(request);
 }
 
 enum step step_finish_finish(struct request *request)
 {
-	return end(request);
+	return request->waiter_state ? step_wait_leave(request) : end(request);
 }

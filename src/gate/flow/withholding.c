@@ -7,6 +7,7 @@
 #include "gate/caller/account.h"
 #include "gate/caller/sender.h"
 #include "gate/flow/declared/declared.h"
+#include "gate/flow/secret_path.h"
 #include "gate/project.h"
 #include "store/logic/rules.h"
 #include "vault/vault.h"
@@ -44,6 +45,44 @@ bool withholding_needs_request(const struct settings *settings, const struct sto
 	       str_contains(mask_path(operation_action(settings, write), write->path,
 				      STR(PATH_MASK), &room),
 			    STR(PATH_MASK));
+}
+
+/* A secret in the body or path may be the login, so the request must have it too. */
+static bool has_secrets_of(const struct request *request, const struct store_operation *write)
+{
+	bool in_path = withholding_needs_request(request->policy.settings, write);
+	bool in_body = header_digests_flags(write->header_digests) & HEADERS_PRIVATE;
+	struct str fields;
+	struct arena mem;
+	bool has;
+
+	if (!in_body && (!in_path || secret_path_matches(request, write->path)))
+		return true;
+	arena_init(&mem, request->mem->ceiling);
+	has = vault_unseal(request->worker->gate->vault, FIELD_DIGESTS_PLACE,
+			   header_digests_split(write->header_digests).fields, &mem,
+			   &fields) == 0 &&
+	      (!in_body ||
+	       field_digests_share_secrets(fields, &request->declared->fields, false)) &&
+	      (!in_path || field_digests_share_secrets(fields, &request->declared->fields, true));
+	arena_fini(&mem);
+	return has;
+}
+
+bool withholding_is_callers(const struct request *request, const struct store_operation *write)
+{
+	const struct settings *settings = request->policy.settings;
+	const struct sender_rules rules = {settings, operation_action(settings, write),
+					   .purpose = HEADERS_FOR_LIST};
+
+	return header_digests_flags(write->header_digests) & HEADERS_SCREENED &&
+	       !request->headers.is_all_private && str_equal(write->account, request->account) &&
+	       !header_digests_differ(write->header_digests, &request->headers, HEADERS_FOR_LIST,
+				      NULL) &&
+	       !sender_compare(&rules, header_digests_split(write->header_digests).sender,
+			       header_digests_split(request->headers.digests).sender)
+			.may_be_other &&
+	       has_secrets_of(request, write);
 }
 
 static bool has_client_key(const struct store_operation *write)

@@ -9,12 +9,16 @@
 #include "core/fingerprint/header_digests.h"
 #include "store/record.h"
 
+struct request;
 struct vault;
 
 /* `asker` is a status query, or a request that differs from the write. In doubt, it applies. */
 bool withholding_applies(const struct settings *settings, struct vault *vault,
 			 const struct store_operation *write, const struct header_check *asker,
 			 struct arena *mem);
+
+/* May a request with a business key see another write's values and result? In doubt, it may not. */
+bool withholding_is_callers(const struct request *request, const struct store_operation *write);
 
 /* Did the write have a secret that no status query can show, such as one in its path? */
 bool withholding_needs_request(const struct settings *settings,

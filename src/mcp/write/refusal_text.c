@@ -19,16 +19,19 @@ static void write_refusal(struct buf *out, struct mcp_call *call,
 
 struct str mcp_describe_refusal(struct mcp_call *call, struct request_result result, const char *id)
 {
+	struct str evidence = result.problem.evidence;
 	struct buf out;
 
 	if (call->request)
 		wording_complete(call->request, &result);
 	result.problem.is_for_client = true;
+	result.problem.evidence = STR("");
 	buf_init(&out, TEXT_MAX);
 	if (result.problem.problem == PROBLEM_APPROVAL_PENDING)
 		write_approval(&out, call, id);
 	else
 		write_refusal(&out, call, &result, id);
+	buf_append_str(&out, evidence);
 	return editor_take(&call->editor, &out);
 }
 
@@ -120,6 +123,8 @@ static struct str write_facts(struct buf *out, struct mcp_call *call,
 		buf_printf(out, " (operation %s)", id);
 	buf_printf(out, ".");
 	mcp_write_lock_holder(out, &result->problem);
+	if (problem == PROBLEM_POSSIBLE_REPEAT && !result->has_operation)
+		return quoted;
 	if (!result->problem.ends_by_itself &&
 	    !str_contains(str_from(result->problem.detail), reason_of(call, problem)))
 		mcp_write_detail(out, "Reason", reason_of(call, problem));

@@ -118,6 +118,8 @@ static void respond_setup(struct central *central, struct exchange *exchange,
 		json_put_text(&json, "task", str_from(agent->given.task));
 		if (!agent->given.task[0] && settings_need_task(gate_settings(central->gate)))
 			json_put_boolean(&json, "needs_task", true);
+		if (!agent->given.task[0] && settings_want_task(gate_settings(central->gate)))
+			json_put_boolean(&json, "wants_task", true);
 		json_close_object(&json);
 		central_respond_json(exchange, &body);
 	} else {

@@ -282,9 +282,12 @@ static void admit(void *owner, struct attach_guest *guest, struct attach_reply *
 	struct run_shared *shared = map_shared(guest->pipes[RUN_FD_SHARED]);
 	struct run *run = shared ? run_new(runs, shared, guest, reply) : NULL;
 
-	if (run)
-		shared->needs_task = !guest->hello.task.id[0] && !guest->caller.task.len &&
-				     settings_need_task(run->project->hold->settings);
+	if (run) {
+		bool has_task = guest->hello.task.id[0] || guest->caller.task.len;
+
+		shared->needs_task = !has_task && settings_need_task(run->project->hold->settings);
+		shared->wants_task = !has_task && settings_want_task(run->project->hold->settings);
+	}
 	if (run && configure(run, shared, reply) == ATTACH_OK)
 		run->session = run_session_start(runs->hub, shared, run->project, &guest->caller,
 						 &guest->hello);

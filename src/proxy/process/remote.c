@@ -355,6 +355,7 @@ const char *remote_read_setup(struct str body, struct remote *remote, struct run
 		snprintf(remote->task, sizeof(remote->task), "%.*s",
 			 STR_ARG(json_member_str(setup, "task")));
 	run->needs_task = json_member(setup, STR("needs_task"));
+	run->wants_task = json_member(setup, STR("wants_task"));
 	if (!wrong && !remote->has_answered)
 		remote->has_answered = true;
 	arena_fini(&mem);

@@ -7,6 +7,7 @@
 #include "store/logic/keys/erasure.h"
 #include "store/logic/keys/freed_keys.h"
 #include "store/logic/pending/caps.h"
+#include "store/logic/pending/confirm.h"
 #include "store/logic/rules.h"
 #include "store/logic/stored_v1/remembered.h"
 #include "store/logic/task_access.h"
@@ -160,6 +161,10 @@ int ledger_carry_out(struct ledger *ledger, struct store_command *command)
 		return hold_acknowledge(ledger, command);
 	case STORE_ERASE_OPERATION:
 		return erasure_carry_out(ledger, command);
+	case STORE_CONFIRM_NOTE:
+		return confirm_note_refusal(ledger, command);
+	case STORE_CLIENT_LEFT:
+		return confirm_add_unreported(ledger, id_op(&command->operation.id));
 	case STORE_PURGE:
 		return ledger_purge(ledger, command);
 	default:

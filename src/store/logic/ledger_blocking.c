@@ -71,7 +71,12 @@ static bool is_call_under_hold(const struct store_operation *record)
 
 bool blocking_is_tool_error(const struct store_operation *record, const struct store_answer *answer)
 {
-	return is_call_under_hold(record) && answer->is_kept &&
+	return is_call_under_hold(record) && record_has_tool_error(record, answer);
+}
+
+bool record_has_tool_error(const struct store_operation *record, const struct store_answer *answer)
+{
+	return str_equal(record->method, STR(TOOL_CALL_METHOD)) && answer->is_kept &&
 	       (answer->status == MCP_STORED_TOOL_ERROR || answer->status == MCP_STORED_RPC_ERROR ||
 		answer->status == MCP_STORED_REJECTION ||
 		answer->status == MCP_STORED_RESULT); /* stored only with "ok": false */

@@ -11,6 +11,7 @@
 #include "store/logic/keys/content_keys.h"
 #include "store/logic/keys/declared_keys.h"
 #include "store/logic/keys/probed_keys.h"
+#include "store/logic/pending/confirm.h"
 #include "store/logic/pending/reported.h"
 #include "store/logic/pending/unfinished.h"
 #include "store/logic/pending/unsent.h"
@@ -107,6 +108,8 @@ static int settle_row(struct ledger *ledger, struct store_command *command,
 		r = ledger_put_preview(ledger, record, command->move.preview);
 	if (r == 0)
 		r = notify_settled(ledger, command, record, &rule);
+	if (r == 0)
+		r = confirm_follow(ledger, record, &rule, &command->move.answer);
 	if (r < 0)
 		return r;
 	ledger->counts[step.before]--;

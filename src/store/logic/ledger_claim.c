@@ -21,6 +21,7 @@
 #include "store/logic/keys/probed_keys.h"
 #include "store/logic/keys/superseded.h"
 #include "store/logic/pending/caps.h"
+#include "store/logic/pending/confirm.h"
 #include "store/logic/pending/reported.h"
 #include "store/logic/pending/unfinished.h"
 #include "store/logic/pending/unsent.h"
@@ -50,7 +51,9 @@ int ledger_claim(struct ledger *ledger, struct store_command *command, bool only
 	int r;
 
 	*out_changes = false;
-	r = lookup_claim(ledger, command, changes, &next);
+	r = confirm_read(ledger, command);
+	if (r == 0)
+		r = lookup_claim(ledger, command, changes, &next);
 	if (r != 0)
 		return r;
 	if (next.step == DECLARED_LOOK)
@@ -59,6 +62,8 @@ int ledger_claim(struct ledger *ledger, struct store_command *command, bool only
 			       : look_at_keyed(ledger, command, next.target, changes);
 	if (engine_is_held(&ledger->engine))
 		return STORE_HELD;
+	if (confirm_stops_claim(command))
+		return STORE_UNCONFIRMED;
 	*out_changes = true;
 	if (only_look)
 		return next.step == DECLARED_SEND ? look_for_twin(ledger, command, out_changes) : 0;
@@ -155,6 +160,7 @@ static int send_declared(struct ledger *ledger, struct store_command *command,
 		r = r == 0 ? unfinished_supersede(ledger, command) : r;
 	}
 	r = r == 0 ? superseded_find_first(ledger, command) : r;
+	r = r == 0 ? confirm_note_pass(ledger, command) : r;
 	return r == 0 ? declared_keys_note(ledger, command, command->record) : r;
 }
 

@@ -394,6 +394,10 @@ static unsigned flags_of(const struct store_command *command)
 			? RULE_PER_CONTENT
 			: 0u) |
 	       (command->claim.declared && command->claim.declared->has_hold ? RULE_HAS_HOLD : 0u) |
+	       (command->claim.declared && command->claim.declared->confirm.applies &&
+				command->attempt.task.len
+			? RULE_KEPT_FOR_TASK
+			: 0u) |
 	       RULE_EXPIRES | (command->finish.for_ms ? RULE_FINISHES : 0u) |
 	       (rules->has_lock ? RULE_LOCK : 0u) |
 	       (rules->has_lock && rules->has_version ? RULE_VERSION : 0u) |

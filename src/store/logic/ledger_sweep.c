@@ -2,6 +2,7 @@
 #include "store/logic/ledger.h"
 
 #include "base/err.h"
+#include "store/logic/pending/confirm.h"
 
 enum { SWEEP_PAGE = 256 };
 
@@ -29,6 +30,8 @@ static int interrupt(struct ledger *ledger, struct store_operation *record)
 		r = ledger->rows->attempt_end(ledger, op, 0, OUTCOME_UNKNOWN);
 	if (r == 0)
 		r = ledger_notify_unknown(ledger, record);
+	if (r == 0)
+		r = confirm_follow(ledger, record, &rule, &record->answer);
 	return r == 0 ? ledger_say_lost(ledger, record) : r;
 }
 

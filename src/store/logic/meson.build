@@ -42,6 +42,7 @@ sources += files(
   'ledger_sweep.c',
   'path_secrets.c',
   'pending/caps.c',
+  'pending/confirm.c',
   'pending/reported.c',
   'pending/unfinished.c',
   'pending/unsent.c',

@@ -24,7 +24,7 @@ struct stored_text {
 };
 
 /* What the row of `rule` has. */
-enum rule_flag {
+enum rule_flag : unsigned {
 	RULE_IDENTITY = 1,
 	RULE_LOCK = 2,
 	RULE_VERSION = 4,
@@ -64,6 +64,8 @@ enum rule_flag {
 	RULE_STOPPED = 1 << 28,	      /* the gateway has stopped sending it by itself */
 	RULE_UNFINISHED = 1 << 29,    /* the gateway has given it up, and it needs an operator */
 	RULE_PROVEN_ABSENT = 1 << 30, /* no attempt since its last proof of absence has executed */
+
+	RULE_KEPT_FOR_TASK = 1u << 31, /* it has `confirm` and a task; see CONFIRM_RETENTION_MS */
 };
 
 /* A row of `rule`. */

@@ -75,6 +75,7 @@ static void flags_keep_their_bits(void **state)
 	assert_int_equal(RULE_DECLARED, 1024);
 	assert_int_equal(RULE_EXPIRES, 2048);
 	assert_int_equal(RULE_UNFINISHED, 1 << 29);
+	assert_int_equal(RULE_KEPT_FOR_TASK, 1u << 31);
 	assert_int_equal(STORE_TERM_UNFINISHED, 4);
 	assert_int_equal(ORIGIN_TRACKED, 1);
 	assert_int_equal(ORIGIN_REPEATED, 16);

@@ -305,24 +305,53 @@ int field_digests_compare(struct str stored, const struct field_source *source, 
 	return r;
 }
 
+static size_t count_secrets(const struct comparing *it, const struct field_source *source,
+			    bool with_path)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < it->count; i++) {
+		const struct request_field *field = &it->unmatched[i];
+		bool is_secret = with_path && field->place == FIELD_IN_PATH;
+		struct str rest = field->name, name;
+
+		while (field->place != FIELD_IN_PATH && str_split(&rest, '/', &name))
+			is_secret |= (field->place == FIELD_IN_QUERY
+					      ? mask_hides_parameter
+					      : mask_hides_field)(source->action, name) &&
+				     field_identifies_request(source, field->place, field->name);
+		count += is_secret;
+	}
+	return count;
+}
+
 bool field_digests_name_secret(struct str stored, const struct field_source *source)
 {
 	struct comparing it = {0};
 
 	read_stored(stored, &it);
-	for (size_t i = 0; i < it.count; i++) {
-		const struct request_field *field = &it.unmatched[i];
-		struct str rest = field->name, name;
+	return count_secrets(&it, source, false) > 0;
+}
 
-		while (field->place != FIELD_IN_PATH && str_split(&rest, '/', &name)) {
-			if ((field->place == FIELD_IN_QUERY
-				     ? mask_hides_parameter
-				     : mask_hides_field)(source->action, name) &&
-			    field_identifies_request(source, field->place, field->name))
-				return true;
-		}
+static void drop_equal(void *context, const struct request_field *field)
+{
+	struct comparing *it = context;
+
+	for (size_t i = 0; i < it->count; i++) {
+		if (it->unmatched[i].exact == field->exact &&
+		    str_equal(it->unmatched[i].name, field->name))
+			it->unmatched[i] = it->unmatched[--it->count];
 	}
-	return false;
+}
+
+bool field_digests_share_secrets(struct str stored, const struct field_source *source,
+				 bool with_path)
+{
+	struct comparing it = {0};
+
+	read_stored(stored, &it);
+	return !it.stored.rest && count_secrets(&it, source, with_path) &&
+	       fields_visit(source, drop_equal, &it) == 0 && !count_secrets(&it, source, with_path);
 }
 
 /* Comparing two requests */

@@ -44,6 +44,12 @@ int field_digests_compare(struct str stored, const struct field_source *source, 
 /* Does it name a field that is masked and identifies the request? */
 bool field_digests_name_secret(struct str stored, const struct field_source *source);
 
+/* Has it such fields, and does the request repeat them all? `with_path`: its route's parameters
+ * too.
+ */
+bool field_digests_share_secrets(struct str stored, const struct field_source *source,
+				 bool with_path);
+
 /* Names the fields in which two whole requests differ, at any depth. Names live in `mem`. Likewise.
  */
 [[nodiscard]] int field_differences(const struct field_source *one,

@@ -113,6 +113,31 @@ bool delivery_follows_refusal(const struct request *request)
 		swap_entry(request, &first->write, REPORTS_UNKNOWN, 0, 0).is_refusal);
 }
 
+/* A refusal with a list is about no operation, so its entry is named after the request. */
+static struct operation_id list_id(const struct request *request)
+{
+	struct operation_id id;
+
+	memcpy(id.bytes, request->declared->key.digest.bytes, OPERATION_ID_SIZE);
+	return id;
+}
+
+void delivery_note_list(const struct request *request, bool is_written)
+{
+	const struct operation_id id = list_id(request);
+
+	swap_entry(request, &id, REPORTS_REPEAT,
+		   swap_entry(request, &id, REPORTS_REPEAT, 0, 0).written_us,
+		   is_written ? env_monotonic_us(request->loop->env) : NOT_WRITTEN);
+}
+
+bool delivery_precedes_list(const struct request *request)
+{
+	const struct operation_id id = list_id(request);
+
+	return delivery_is_later(request, &id, REPORTS_REPEAT);
+}
+
 bool delivery_left_to_server(const struct request *request, const struct store_operation *call)
 {
 	int64_t written_us = swap_entry(request, &call->id, LEFT_TO_SERVER, 0, 0).written_us;

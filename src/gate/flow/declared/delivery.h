@@ -50,6 +50,10 @@ bool delivery_follows_refusal(const struct request *request);
  * ../retry/slots.c. */
 bool delivery_is_to_other_run(const struct request *request, const struct operation_id *id);
 
+/* The same for a refusal with a list: call the first before and after it is stored. */
+void delivery_note_list(const struct request *request, bool is_written);
+bool delivery_precedes_list(const struct request *request);
+
 /* The open requests that have declared_write.run, by its `link`. First worker only. */
 struct list *deliveries_requests(struct deliveries *all);
 

@@ -46,9 +46,7 @@ unsigned after_hold_conditions(struct request *request, const struct retry *retr
 	    (now_ms >= wait->until_ms || !scan_may_miss_write(request->policy.action)))
 		return IF_UNSCANNED;
 	if (verdict_of(request) == SCAN_ABSENT && !record_is_unconfirmed(hit->record)) {
-		/* With no time left for the send, a tool's result would take a further call. */
-		request->input.wait_ms =
-			MAX(request->input.wait_ms, waited_ms(request) + wait->send_ms);
+		commit_wait_leave_time(request);
 		return IF_ABSENT;
 	}
 	if (verdict_of(request) == SCAN_EARLY) {
@@ -70,26 +68,56 @@ static int64_t waited_ms(const struct request *request)
 	return (env_monotonic_us(request->loop->env) - request->input.began_us) / 1000;
 }
 
+static bool is_call(const struct request *request)
+{
+	return request->input.is_tool_call || enclosing_call_decides(request);
+}
+
 /* Only mcp.wait limits a tool call here, because `mcp init` lowers max_wait for approvals. */
+void commit_wait_begin(struct request *request)
+{
+	struct commit_wait *wait = &request->declared->wait;
+
+	if (wait->send_ms)
+		return;
+	wait->send_ms = request->input.wait_ms / 5;
+	if (is_call(request))
+		request->wait_until_ms =
+			request->loop->now_ms + request->input.wait_ms - waited_ms(request);
+}
+
+/* With no time left for the send, a tool's result would take a further call. */
+void commit_wait_leave_time(struct request *request)
+{
+	request->input.wait_ms =
+		MAX(request->input.wait_ms, waited_ms(request) + request->declared->wait.send_ms);
+}
+
+int64_t commit_wait_left_ms(const struct request *request, const struct store_operation *write,
+			    int64_t now_ms)
+{
+	const struct settings *settings = request->policy.settings;
+
+	if (write->reason_code == REASON_STOPPED)
+		return 0; /* it has had its time since its stop */
+	return MIN(COMMIT_FACTOR * (write->updated_ms - write->sent_ms),
+		   is_call(request) ? settings->mcp.wait_ms : settings->tokens.max_wait_ms) -
+	       MAX(now_ms - write->updated_ms, 0);
+}
+
 static void begin_wait(struct request *request, const struct declared_hit *hit)
 {
-	const struct store_operation *write = hit->record;
-	const struct settings *settings = request->policy.settings;
-	bool is_call = request->input.is_tool_call || enclosing_call_decides(request);
-	int64_t now_ms = request->loop->now_ms, left_ms;
-	int64_t commit_ms = MIN(COMMIT_FACTOR * (write->updated_ms - write->sent_ms),
-				is_call ? settings->mcp.wait_ms : settings->tokens.max_wait_ms);
+	struct commit_wait *wait = &request->declared->wait;
+	int64_t commit_ms =
+		commit_wait_left_ms(request, hit->record, request->declared->claim.found_ms);
+	int64_t left_ms;
 
-	if (is_call)
-		request->wait_until_ms = now_ms + request->input.wait_ms - waited_ms(request);
-	left_ms = request->wait_until_ms - now_ms;
-	commit_ms -= MAX(request->declared->claim.found_ms - write->updated_ms, 0);
-	if (write->reason_code == REASON_STOPPED)
-		commit_ms = 0; /* it has had its time since its stop */
+	commit_wait_begin(request);
+	left_ms = request->wait_until_ms - request->loop->now_ms;
 	if (commit_ms <= left_ms + left_ms / 10)
 		commit_ms = MIN(commit_ms, left_ms); /* the rest is not worth another call */
-	request->declared->wait =
-		(struct commit_wait){write->id, now_ms + commit_ms, request->input.wait_ms / 5};
+	wait->write = hit->record->id;
+	wait->until_ms = request->loop->now_ms + commit_ms;
 	request->scan = NULL;
 }
 

@@ -51,6 +51,13 @@ enum step after_hold_scan(struct request *request);
 enum step after_hold_wait(struct request *request);
 void after_hold_explain(struct request *request);
 
+/* Also there: a model's wait for an unknown write that has no scan, and for its own send after it.
+ */
+void commit_wait_begin(struct request *request);
+int64_t commit_wait_left_ms(const struct request *request, const struct store_operation *write,
+			    int64_t now_ms);
+void commit_wait_leave_time(struct request *request);
+
 /* RETRY_RECOVER; in recover.c. */
 enum step retry_recover(struct request *request);
 

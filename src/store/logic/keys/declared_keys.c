@@ -37,6 +37,9 @@ void declared_keys_retain(struct store_operation *record, const struct ledger_ru
 					 reservation_of(&write, NULL, record->updated_ms).end_ms);
 	else if (rule->flags & RULE_SENT_IN_BACKGROUND && record->state == STATE_FAILED)
 		record->expires_ms = MAX(record->expires_ms, unreported_end_ms(record));
+	if (rule->flags & RULE_KEPT_FOR_TASK && record->state == STATE_COMPLETED)
+		record->expires_ms =
+			MAX(record->expires_ms, time_add(record->updated_ms, CONFIRM_RETENTION_MS));
 }
 
 /* Only a cancelled write's approval matters. For any other, *out_stand is 0. */

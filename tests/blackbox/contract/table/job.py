@@ -12,7 +12,7 @@ STATUSES = {'body-malformed': 400,
             'key-missing': 400, 'other-caller': 403, 'write-blocked': 403, 'approval-denied': 403,
             'response-not-retained': 410, 'request-differs': 422, 'key-reused': 422, 'business-key-missing': 422,
             'operation-running': 503, 'outcome-unknown': 503, 'approval-pending': 503, 'operation-queued': 503,
-            'clock-jumped': 503, 'cap-exceeded': 429, 'cap-amount': 422}
+            'clock-jumped': 503, 'cap-exceeded': 429, 'cap-amount': 422, 'possible-repeat': 422}
 ABSENT = object()
 
 

@@ -1,0 +1,59 @@
+"""A job whose writes have `confirm`, in a task of its own."""
+import datetime
+import time
+import uuid
+
+import pytest
+
+from harness.clock import RealClock
+
+from .entrances import ENTRANCES, Sender
+from .job import Job
+
+CONFIRM = {'per': 'content', 'confirm': True, 'hold': '0s'}
+ACTIONS = {'issue': {'unique': CONFIRM}, 'note': {'unique': CONFIRM}, 'payment': {'unique': {'by': ['invoice']}},
+           'script': {'unique': CONFIRM | {'confirm': False}}}
+
+
+class Model(Job):
+    def __init__(self, entrance):
+        super().__init__(entrance, 'issue', f'job-{uuid.uuid4().hex}')
+        self.is_http = 'http' in entrance.features
+
+    def sender(self, **options):
+        return Sender(**{'task': self.task, **options})
+
+    def is_shown(self, *words, **options):
+        self.last = self.is_refused('possible-repeat', *words, **options)
+        return self.last
+
+    def leave(self, pending):
+        pending.leave()
+        self.pause()
+
+    def pause(self):
+        """Nothing shows when the gateway has read a disconnection or a request that it keeps waiting."""
+        time.sleep(0.3)
+
+    @staticmethod
+    def time(text):
+        return datetime.datetime.fromisoformat(text).timestamp()
+
+
+@pytest.fixture(scope='module', params=list(ENTRANCES))
+def entrance(request, tmp_path_factory):
+    name = request.param
+    hosts = {'chat': {'unique': CONFIRM, 'upstream': 'other'}} if 'hosts' in ENTRANCES[name].features else {}
+    started = ENTRANCES[name](tmp_path_factory.mktemp(name), RealClock(), ACTIONS | hosts,
+                                    tokens={'max_wait': '2s'}, mcp={'wait': '3s'})
+    try:
+        started.start()
+        yield started
+    finally:
+        started.stop()
+
+
+@pytest.fixture
+def model(entrance):
+    yield Model(entrance)
+    entrance.end_clients()

@@ -1,0 +1,106 @@
+"""Under `confirm`, a different request is refused once while its caller does not know a write's end."""
+import re
+
+import pytest
+
+from .bank import LOST
+from .model import entrance, model  # noqa: F401
+from .rules import RENEWED
+
+
+def times_out(model, **options):
+    plan = model.bank.will(is_held=True)
+    pending = model.begin(**options)
+    plan.wait_entered()
+    model.leave(pending)
+    return plan
+
+
+def test_retry_after_a_timeout_is_shown_the_result(model):
+    plan = times_out(model, text='We open on Monday')
+    plan.release()
+    model.is_shown('was not sent', '1. Made', 'We open on Monday', plan.body['id'], text='We open on Monday!')
+    model.is_sent(text='We open on Monday!')
+    model.is_sent(text='We close on Friday')
+
+
+def test_retry_is_refused_while_the_write_runs_without_its_client(model):
+    plan = times_out(model, text='We open on Monday')
+    model.is_shown('Still in progress', 'We open on Monday', text='We open on Monday!')
+    plan.release()
+
+
+def test_parallel_write_with_its_client_stops_nothing(model):
+    finish = model.hold(text='one')
+    model.is_sent(text='two')
+    finish()
+    model.is_sent(text='three')
+
+
+def test_error_stops_a_reworded_retry_unless_it_is_a_tools_own(model):
+    model.gets(502, text='Rent for May')
+    if model.is_http:
+        model.is_shown('1. May have been made', 'Rent for May', text='May rent')
+    model.is_sent(text='May rent')
+
+
+def test_lost_response_stops_one_request(model):
+    if 'local' in model.entrance.features:
+        pytest.skip('a local server would exit')
+    model.bank.will(LOST)
+    model.request(1, text='Rent for May')
+    model.is_shown('Rent for May', text='May rent')
+    model.is_sent(text='Something else')
+
+
+def test_each_of_two_lost_writes_stops_one_request(model):
+    plans = [model.bank.will(is_held=True) for _ in range(2)]
+    pending = []
+    for plan, text in zip(plans, ('First lost', 'Second lost'), strict=True):
+        pending.append(model.begin(text=text))
+        plan.wait_entered()
+    for plan, each in zip(plans, pending, strict=True):
+        model.leave(each)
+        plan.release()
+    model.is_shown('First lost', 'Second lost', text='First, reworded')
+    model.is_shown('Second lost', text='Second, reworded')
+    model.is_sent(text='Third')
+
+
+def test_write_whose_result_was_replayed_stops_nothing(model):
+    plan = times_out(model, text='one')
+    plan.release()
+    assert model.request(0, text='one').body == plan.body
+    model.is_sent(text='two')
+
+
+def test_identical_retry_keeps_its_protection_after_another_request_was_refused(model):
+    """An SDK may retry the first write by itself, whatever a parallel request was told."""
+    if not model.is_http:
+        pytest.skip("a tool's error stops no other call")
+    model.gets(502, text='one')
+    model.is_shown('one', text='two')
+    model.is_shown(text='one')
+    model.is_sent(text='one')
+
+
+def test_other_actions_tasks_and_callers_pass(model):
+    plan = times_out(model, text='Private words')
+    plan.release()
+    model.is_sent(name='note', text='two')
+    model.is_sent(task=model.task + '-other', text='two')
+    assert not re.search('Private', repr(model.is_sent(text='two', token=RENEWED)))
+    model.is_shown('Private words', text='three')
+
+
+def test_without_a_task_only_a_tools_session_counts(model):
+    times_out(model, task='', text='Without a task').release()
+    if not model.is_http:
+        model.is_shown('Without a task', task='', text='With no task')
+    model.is_sent(task='', text='With no task')
+
+
+def test_action_without_confirm_is_not_refused(model):
+    times_out(model, name='script', text='one').release()
+    model.is_sent(name='script', text='two')
+    model.is_sent(name='script', attempt=2, text='three')
