@@ -70,20 +70,20 @@ void mcp_ended_call_add(struct mcp_rpc *rpc, const struct mcp_message *response)
 	forget_old(session->hub, now_us);
 	ended = calloc(1, sizeof(*ended));
 	if (!ended) {
-		buf_fini(&call->arguments);
+		enclosing_call_drop_arguments(call);
 		buf_fini(&call->given);
 		return;
 	}
 	if (response && call->problem && (call->open.tie == TIE_ONLY || !is_success(response)))
 		keep_successes(call);
 	ended->call = *call;
-	call->arguments = call->given = (struct buf){0};
+	call->arguments = call->starts = call->given = (struct buf){0};
 	memcpy(ended->run, session->hello.own_run, RUN_ID_SIZE);
 	ended->call.run = str_from(ended->run);
 	ended->call.stage = CALL_LOST;
 	ended->call.ends_us = now_us;
 	if (response || rpc->is_write)
-		buf_fini(&ended->call.arguments);
+		enclosing_call_drop_arguments(&ended->call);
 	else /* the server may still write for it */
 		ended->call.ends_us += 1000 * mcp_settings(session)->mcp.wait_ms;
 	list_append(&session->hub->attach->calls, &ended->call.link);
@@ -199,7 +199,7 @@ static void store_reports(struct mcp_hub *hub)
 static void forget(struct enclosing_call *call)
 {
 	list_remove(&call->link);
-	buf_fini(&call->arguments);
+	enclosing_call_drop_arguments(call);
 	buf_fini(&call->given);
 	free(ended_of(call));
 }
@@ -217,7 +217,7 @@ static void forget_old(struct mcp_hub *hub, int64_t now_us)
 		if (!ended_of(call) || is_unstored(call))
 			continue;
 		if (++counts[call->stage] > ARGUMENTS_MAX)
-			buf_fini(&call->arguments);
+			enclosing_call_drop_arguments(call);
 		if (counts[call->stage] > ENDED_MAX ||
 		    now_us - call->ends_us > (is_lost ? LOST_US : CROSSING_US))
 			forget(call);

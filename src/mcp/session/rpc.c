@@ -78,8 +78,9 @@ static void note_arguments(struct mcp_rpc *rpc, struct str line)
 
 	editor_init(&scratch);
 	arguments = span_parse(&scratch, SPAN_AT(line, "params", "arguments"));
-	if (!arguments || json_canonical(arguments, &scratch.mem, out) != 0)
-		buf_clear(out);
+	if (!arguments || json_canonical(arguments, &scratch.mem, out) != 0 ||
+	    !enclosing_call_index(&rpc->enclosing))
+		enclosing_call_drop_arguments(&rpc->enclosing);
 	editor_fini(&scratch);
 }
 

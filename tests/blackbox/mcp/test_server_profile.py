@@ -155,6 +155,19 @@ def test_parallel_call_neither_holds_a_write_nor_gets_its_note(shell: Shell, ups
     assert client.result(other)['content'] == [{'type': 'text', 'text': 'read'}]
 
 
+def test_write_finds_its_call_among_calls_with_similar_texts(shell: Shell, upstream: Upstream) -> None:
+    forge, body, hold = Forge(upstream, COMMENTS), '/approve "valve 3", see a/b#7: [done]. ' * 50, Hold()
+    client = connect(shell, forge)
+    upstream.always(f'{forge.path}/other', held(hold, answer(200, body=b'read')))
+    others = [client.begin('update_issue', steps=[{'url': f'{forge.url}/other', 'method': 'GET'}], draft=draft)
+              for draft in (f'{body}!', f'!{body}', f'{body[:-1]}!', body[:-1], body * 2)]
+    upstream.wait_seen(f'{forge.path}/other', len(others))
+    forge.faults.append(answer(502))
+    assert is_refusal(post(client, forge, {'body': body}), 'outcome-unknown') and forge.posts == 1
+    hold.release()
+    assert all(client.result(other)['content'] == [{'type': 'text', 'text': 'read'}] for other in others)
+
+
 @pytest.mark.every_case
 @pytest.mark.parametrize('status', [200, 400])
 def test_write_that_matches_no_call_is_held_for_all_of_them(shell: Shell, upstream: Upstream, status: int) -> None:

@@ -13,10 +13,14 @@
 #include "gate/flow/declared/declared.h"
 #include "json/json.h"
 
+#include <stdlib.h>
 #include <sys/param.h>
 
+#define BEFORE "\"/:,[#" /* the delimiters of a value in a call's arguments */
+#define AFTER  "\"/,]}#"
+
 /* The server needs a moment to return a refusal before mcp.wait ends. */
-enum { RETURN_MS = 1000, VALUES_MAX = 64, HAS_TEXT = 1 };
+enum { RETURN_MS = 1000, VALUES_MAX = 64, HAS_TEXT = 1, KEY_BYTES = 32 };
 
 struct candidate {
 	const struct enclosing_call *call;
@@ -32,14 +36,59 @@ void enclosing_call_open(struct list *calls, struct enclosing_call *call)
 	list_append(calls, &call->link);
 }
 
-/* As a whole JSON value, or as a segment of a path or URL in one. */
-static bool has_value(struct str arguments, struct str value)
+/* Of the text before its first delimiter, so a value has the same one wherever it stands. */
+static uint64_t start_key(struct str text)
 {
-	for (size_t at; value.len && (at = str_index(arguments, value)) < arguments.len;
-	     arguments = str_from_index(arguments, at + value.len)) {
-		if (at && at + value.len < arguments.len &&
-		    strchr("\"/:,[#", arguments.at[at - 1]) &&
-		    strchr("\"/,]}#", arguments.at[at + value.len]))
+	uint32_t key = 0;
+
+	for (size_t i = 0; i < MIN(text.len, KEY_BYTES) && !(i && strchr(AFTER, text.at[i])); i++)
+		key = 31 * key + (uint8_t)text.at[i];
+	return (uint64_t)key << 32;
+}
+
+static int compare(const void *a, const void *b)
+{
+	return *(const uint64_t *)a < *(const uint64_t *)b ? -1 : !!memcmp(a, b, sizeof(uint64_t));
+}
+
+bool enclosing_call_index(struct enclosing_call *call)
+{
+	struct str text = buf_str(&call->arguments);
+	uint64_t start;
+
+	buf_init(&call->starts, text.len * sizeof(start));
+	for (size_t at = 1; at < text.len; at++) {
+		if (!strchr(BEFORE, text.at[at - 1]))
+			continue;
+		start = start_key(str_from_index(text, at)) | at;
+		buf_append(&call->starts, &start, sizeof(start));
+	}
+	if (call->starts.len)
+		qsort(call->starts.at, call->starts.len / sizeof(start), sizeof(start), compare);
+	call->digest = hash_to_int(text);
+	return !call->starts.is_spoiled;
+}
+
+void enclosing_call_drop_arguments(struct enclosing_call *call)
+{
+	buf_fini(&call->arguments);
+	buf_fini(&call->starts);
+	call->digest = 0;
+}
+
+/* As a whole JSON value, or as a segment of a path or URL in one. */
+static bool has_value(const struct enclosing_call *call, struct str value)
+{
+	const uint64_t *starts = (const void *)call->starts.at, key = start_key(value);
+	size_t count = call->starts.len / sizeof(*starts), low = 0;
+
+	for (size_t left = count; left; left /= 2) /* a binary search */
+		low += starts[low + left / 2] < key ? (left + 1) / 2 : 0;
+	for (; low < count && starts[low] >> 32 == key >> 32; low++) {
+		struct str rest = str_from_index(buf_str(&call->arguments), (uint32_t)starts[low]);
+
+		if (rest.len > value.len && strchr(AFTER, rest.at[value.len]) &&
+		    str_starts_with(rest, value))
 			return true;
 	}
 	return false;
@@ -78,11 +127,6 @@ static bool rules_out(const struct candidate *other, const struct candidate *own
 	return has_all && other->values != own->values;
 }
 
-static bool is_twin(const struct enclosing_call *a, const struct enclosing_call *b)
-{
-	return str_equal(buf_str(&a->arguments), buf_str(&b->arguments));
-}
-
 static bool is_candidate(int64_t began_us, const struct enclosing_call *call, struct str run)
 {
 	return str_equal(call->run, run) && call->sent_us <= began_us &&
@@ -97,7 +141,7 @@ bool enclosing_call_lacks_key(struct list *calls, struct str run, int64_t began_
 	list_for_each_entry (struct enclosing_call, call, calls, link) {
 		if (!is_candidate(began_us, call, run))
 			continue;
-		if (has_value(buf_str(&call->arguments), key))
+		if (has_value(call, key))
 			return false;
 		has_call = true;
 	}
@@ -127,24 +171,26 @@ static int tie(struct request *request, struct list *calls, struct str run,
 			continue;
 		for (size_t i = 0; values && i < VALUES_MAX; i++)
 			all[count].values |=
-				(uint64_t)has_value(buf_str(&call->arguments), values[i]) << i;
+				values[i].len && has_value(call, values[i]) ? 1ull << i : 0;
 		all[count++].call = call;
 	}
-	for (size_t i = 0; i < count; i++) {
+	for (size_t i = 0, other = 0; i < count; i++) {
+		const struct candidate *last = &all[i - (i > 0)];
 		const struct enclosing_call *call = all[i].call;
-		size_t other = 0;
 
+		if (all[i].values != last->values || call->stage != last->call->stage)
+			other = 0; /* else the last result still holds */
 		while (other < count && !rules_out(&all[other], &all[i]))
 			other++;
-		for (size_t k = 0; k < i; k++)
-			owners->has_twin |= all[i].values & HAS_TEXT && is_twin(call, all[k].call);
+		for (size_t k = 0; all[i].values & HAS_TEXT && k < i; k++)
+			owners->has_twin |= call->digest == all[k].call->digest;
 		if (other < count)
 			continue;
 		owners->numbers[owners->count++] = call->number;
 		owners->ends_us = MAX(owners->ends_us, call->ends_us);
 		if (!first)
 			first = call;
-		else if (all[i].values & HAS_TEXT && is_twin(call, first))
+		else if (all[i].values & HAS_TEXT && call->digest == first->digest)
 			owners->tie = MAX(owners->tie, TIE_IDENTICAL);
 		else
 			owners->tie = TIE_SHARED;

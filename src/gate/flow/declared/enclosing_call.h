@@ -51,6 +51,8 @@ struct enclosing_call {
 	int64_t sent_us;      /* monotonic */
 	int64_t ends_us;      /* of mcp.wait, which restarts when the call is lost */
 	struct buf arguments; /* canonical JSON, while it is linked */
+	struct buf starts; /* sorted uint64_t: a hash, and an offset at which a value may start */
+	int64_t digest;	   /* of the arguments */
 	/* It repeats unknown calls: id_op() of the oldest, and of its own operation. Or 0. */
 	int64_t first_op, own_op;
 	bool was_warned;   /* it follows the `possible-repeat` of its own rule */
@@ -88,6 +90,10 @@ struct call_owners {
 /* call_owners.c */
 
 void enclosing_call_open(struct list *calls, struct enclosing_call *call);
+
+/* Sets `starts` and `digest`, so that a write need not search every call. False: no memory. */
+[[nodiscard]] bool enclosing_call_index(struct enclosing_call *call);
+void enclosing_call_drop_arguments(struct enclosing_call *call);
 
 /* Did a request begin during a call, and without an idempotency key from any call's arguments? */
 bool enclosing_call_lacks_key(struct list *calls, struct str run, int64_t began_us, struct str key);

@@ -43,10 +43,8 @@ static struct str text_of(const struct load *load, struct str name)
 {
 	struct str text = stored_text_of(load, name);
 
-	if (text.len)
-		return text;
 	multimap_for_each (i, &load->changed_names, hash_to_int(name)) {
-		if (str_equal(load->changed[i].name, name))
+		if (!text.len && str_equal(load->changed[i].name, name))
 			return load->changed[i].value;
 	}
 	return text;
@@ -327,6 +325,5 @@ void load_remove_definitions(struct load *load, bool (*is_obsolete)(struct load 
 			load->index.entries[kept++] = load->index.entries[i];
 	}
 	load->index.count = kept;
-	if (removed.count)
-		map_entries(load);
+	map_entries(load);
 }
