@@ -342,13 +342,11 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 		 "protect. "
 		 "Where a tunnel would bypass a rule, its path must be listed in `websockets`. The "
 		 "request was not sent."},
-	[PROBLEM_POSSIBLE_REPEAT] = {"possible-repeat", 422,
-				     "An identical request was already made", ADVICE_STOP, 0,
-				     "Under `unique.confirm`, a request that repeats a success, or "
-				     "an unknown write after "
-				     "its `hold`, is refused once. It was not sent, and the "
-				     "response quotes the earlier "
-				     "result or error. Calling again sends it."},
+	[PROBLEM_POSSIBLE_REPEAT] =
+		{"possible-repeat", 422, "This request may repeat an earlier write", ADVICE_STOP, 0,
+		 "Under `unique.confirm`, a request is refused once if it may repeat a write, even "
+		 "in other words or after a restart. It was not sent, and the message shows that "
+		 "write. The same request again is sent, and can make a second write."},
 };
 
 const struct problem_kind *problem_kind(enum problem problem)
@@ -535,7 +533,7 @@ void problem_message(struct buf *out, const struct problem_facts *facts)
 	struct buf titled;
 
 	if (facts->brief) {
-		buf_printf(out, "%s%.*s", facts->brief, STR_ARG(facts->evidence));
+		buf_append_str(out, str_from(facts->brief));
 		return;
 	}
 	if (!lead.len) {
@@ -597,7 +595,7 @@ static void write_rpc_error(struct json_writer *json, struct str id, struct str 
 	json_close_object(json);
 }
 
-/* SDKs look for one of these two fields instead of RFC 9457's. */
+/* SDKs look for one of these fields instead of RFC 9457's. */
 static void write_sdk_fields(struct json_writer *json, const struct problem_facts *facts)
 {
 	struct buf message;
@@ -605,17 +603,19 @@ static void write_sdk_fields(struct json_writer *json, const struct problem_fact
 	buf_init(&message, MESSAGE_MAX);
 	problem_message(&message, facts); /* parts that do not fit are left out */
 	json_pair(json, "message", buf_str(&message));
+	if (facts->is_short ? !facts->brief : facts->prefers_json)
+		json_pair(json, "description", buf_str(&message));
 	if (facts->is_graphql && !facts->faults)
 		write_graphql_errors(json, str_from(problem_kind(facts->problem)->slug),
 				     buf_str(&message));
 	if (facts->rpc_id.len) {
 		write_rpc_error(json, facts->rpc_id, buf_str(&message));
-	} else {
+	} else if (!facts->omits_error) {
 		json_put_object(json, "error");
 		json_pair(json, "type", error_type(facts));
 		json_pair(json, "code", str_from(problem_kind(facts->problem)->slug));
 		json_pair(json, "message", buf_str(&message));
-		if (facts->is_for_client)
+		if (facts->is_for_client && !facts->is_short)
 			json_pair(json, "detail", buf_str(&message));
 		json_close_object(json);
 	}
@@ -639,8 +639,13 @@ void problem_write_fields(struct json_writer *json, const struct problem_facts *
 
 	snprintf(type, sizeof(type), "urn:counterfoil:problem:%s", kind->slug);
 	json_pair(json, "type", str_from(type));
-	if (facts->brief && !facts->is_graphql) {
-		json_pair(json, "message", str_from(facts->brief));
+	if (facts->is_short && facts->is_for_own_client) {
+		write_whole_detail(json, facts);
+		write_retry(json, facts);
+		return;
+	}
+	if (facts->is_short) {
+		write_sdk_fields(json, facts);
 		return;
 	}
 	json_pair(json, "title", str_from(kind->title));

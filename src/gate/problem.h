@@ -130,8 +130,10 @@ struct problem_facts {
 
 	enum client_mode client_mode; /* how problem_answer() presents it */
 	bool is_graphql;	      /* the client expects `errors` */
-	bool needs_plain_json;	      /* whatever format the client would otherwise get */
-	struct str rpc_id;	      /* of the JSON-RPC call that it answers, as JSON; or empty */
+	bool omits_error;	      /* the client needs no `error` object, or cannot read it */
+	bool is_for_own_client;
+	bool needs_plain_json; /* whatever format the client would otherwise get */
+	struct str rpc_id;     /* of the JSON-RPC call that it answers, as JSON; or empty */
 
 	/* See gate/flow/declared/wording.h. */
 	bool is_for_client; /* not for the admin API, so it gets a lead */
@@ -140,6 +142,7 @@ struct problem_facts {
 	const char *lead;   /* what happened, and what the caller should do; NULL: the kind's own */
 	const char *brief;  /* the whole message, for a model behind an MCP server; or NULL */
 	struct str evidence;  /* lines about earlier writes, which end the message; or empty */
+	bool is_short;	      /* a model reads the document, so it has little but its message */
 	bool ends_by_itself;  /* it refuses a tool call, and needs no operator */
 	int64_t finish_by_ms; /* the gateway finishes the write until then, without a retry; or 0 */
 };

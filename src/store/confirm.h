@@ -23,7 +23,7 @@ struct store_confirm {
 	bool applies;	 /* the request has `confirm`, and a task or MCP session */
 	int64_t attempt; /* a digest */
 	struct hash key; /* the request's business key */
-	bool is_in_call; /* its tool call has passed already, if that has a rule */
+	bool is_in_call; /* its tool call has a rule, which stands for it in a restart's list */
 	bool has_passed; /* the worker has found nothing to tell it */
 	bool is_partial; /* with that: its attempt has not been shown other upstreams' writes */
 

@@ -390,8 +390,8 @@ static const struct setting general_rows[] = {
 	 .range = "problem | json",
 	 .example = "json",
 	 .help = "With `json`, the gateway's errors are sent as application/json unless Accept "
-		 "names application/problem+json. Some SDKs show their text only then. The body "
-		 "is the same. Defaults to `problem`."},
+		 "names application/problem+json, and also have their text in `description`. Some "
+		 "SDKs show it only then. Defaults to `problem`."},
 	{.name = "statuses.not_sent",
 	 .kind = KIND_STATUSES,
 	 .at = IN(statuses.not_sent),

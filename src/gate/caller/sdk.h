@@ -10,7 +10,15 @@
 #include "http/http.h"
 
 /* SDKs that need special treatment have their own value. */
-enum sdk { SDK_NONE, SDK_OTHER, SDK_AWS, SDK_STRIPE_NODE, SDK_SOAP_11, SDK_SOAP_12 };
+enum sdk {
+	SDK_NONE,
+	SDK_OTHER,
+	SDK_AWS,
+	SDK_STRIPE_NODE,
+	SDK_SOAP_11,
+	SDK_SOAP_12,
+	SDK_READS_MESSAGE
+};
 
 enum sdk sdk_detect(const struct http_request *request);
 

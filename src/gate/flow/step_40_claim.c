@@ -17,6 +17,7 @@
 #include "gate/flow/confirm/confirm.h"
 #include "gate/flow/declared/declared.h"
 #include "gate/flow/declared/earlier.h"
+#include "gate/flow/declared/enclosing_call.h"
 #include "gate/flow/inbox.h"
 #include "gate/flow/keys/claim_server.h"
 #include "gate/flow/keys/client_key.h"
@@ -268,7 +269,8 @@ static bool searches_by_digest(const struct request *request)
 /* For an action that declares nothing to show. A restarted model recognises its write by this. */
 static struct str value_summary(struct request *request)
 {
-	if (!request->input.summary.len && request_confirms(request) &&
+	if (!request->input.summary.len &&
+	    (request_confirms(request) || enclosing_call_decides(request)) &&
 	    request->policy.settings->preview.requests && !request->policy.action->field_count)
 		request->input.summary =
 			summary_of_payload(&request->declared->payload, request->mem);
@@ -320,8 +322,8 @@ enum step step_claim_start(struct request *request)
 	    earlier_add_to_claim(request) != 0 || step_admit_add_to_claim(request) != 0 ||
 	    (request->face->before_claim && request->face->before_claim(request) != 0))
 		return request_problem(request, PROBLEM_OVERLOADED, NULL);
-	if (request->declared)
-		confirm_add_to_claim(request);
+	if (request->declared && !confirm_add_to_claim(request))
+		return STEP_ANSWER;
 	if (!request->command.operation.summary.len)
 		request->command.operation.summary = value_summary(request);
 	if (request->role != AS_SUBMITTER) /* its write was accepted, so it cannot be refused now */

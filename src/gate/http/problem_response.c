@@ -139,8 +139,12 @@ void problem_answer(struct exchange *exchange, const struct problem_facts *facts
 	static const struct problem_format protocol_error = {.media_type = "application/json"};
 	const struct problem_format *format = &problem_format_native;
 	struct problem_facts shown = *facts;
+	enum sdk sdk = sdk_detect(&exchange->request);
 	struct buf headers, body, detail;
 
+	shown.omits_error = sdk == SDK_READS_MESSAGE || (sdk == SDK_NONE && facts->is_short);
+	shown.is_for_own_client = str_starts_with(
+		http_request_value(&exchange->request, STR("User-Agent")), STR("counterfoil/"));
 	buf_init(&headers, RESPONSE_PART_MAX);
 	buf_init(&body, RESPONSE_PART_MAX);
 	buf_init(&detail, RESPONSE_PART_MAX);

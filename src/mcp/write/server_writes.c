@@ -21,6 +21,8 @@ void mcp_server_writes_begin(struct mcp_call *write)
 
 	write->rpc.enclosing.first_op = declared ? declared->claim.first_unknown : 0;
 	write->rpc.enclosing.was_warned = declared && delivery_follows_refusal(write->request);
+	write->rpc.enclosing.keeps_error = !request_confirms(write->request) ||
+					   !write->request->policy.action->unique.has_hold;
 	write->rpc.enclosing.needs_client = !declared && !mcp_write_given_key(write).len;
 	write->rpc.enclosing.own_op = id_op(&write->rpc.operation);
 }
@@ -85,7 +87,7 @@ static struct str as_note(struct mcp_call *call, struct str before, bool has_fai
 	buf_printf(&text, "%.*s%s", STR_ARG(before), before.len ? "\n" : "");
 	if (notes->open.tie == TIE_ONLY)
 		buf_append_str(&text, notes->refusal);
-	else if (has_failed)
+	else if (has_failed || !id_op(&notes->open.operation)) /* a list must arrive */
 		buf_printf(&text, "About %s, a write of this call or a parallel one: %.*s%s",
 			   notes->open.write, STR_ARG(notes->refusal), is_repeat ? "\n" HELD : "");
 	else

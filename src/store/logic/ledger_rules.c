@@ -395,6 +395,7 @@ static unsigned flags_of(const struct store_command *command)
 			: 0u) |
 	       (command->claim.declared && command->claim.declared->has_hold ? RULE_HAS_HOLD : 0u) |
 	       (command->claim.declared && command->claim.declared->confirm.applies &&
+				!command->claim.declared->confirm.is_in_call &&
 				command->attempt.task.len
 			? RULE_KEPT_FOR_TASK
 			: 0u) |

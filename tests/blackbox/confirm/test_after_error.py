@@ -2,6 +2,7 @@
 import concurrent.futures
 import json
 import pathlib
+import re
 import socket
 import time
 import uuid
@@ -60,7 +61,8 @@ class Tracker:
         posts, refusal = self.forge.posts, self.post(**options)
         assert (refusal.status, refusal.slug) == (422, 'possible-repeat'), refusal.body
         assert not refusal.get('Retry-After') and refusal.get('X-Should-Retry') != 'true'
-        assert refusal.json()['retry']['advice'] == 'stop' and b'counterfoil op' not in refusal.body
+        assert not re.search(rb'counterfoil op|/\.counterfoil', refusal.body)
+        assert refusal.json().keys() - {'error'} == {'type', 'message', 'description'}
         assert all(part in refusal.json()['message'] for part in parts), refusal.body
         return self.forge.posts == posts
 

@@ -15,10 +15,13 @@
  */
 #include "gate/flow/confirm/confirm.h"
 
+#include "core/rules/tool_call.h"
 #include "core/text.h"
 #include "gate/flow/confirm/listed_write.h"
 #include "gate/flow/declared/declared.h"
 #include "gate/flow/declared/delivery.h"
+#include "gate/flow/declared/enclosing_call.h"
+#include "gate/flow/declared/wording.h"
 #include "gate/flow/retry/retry.h"
 #include "gate/flow/withholding.h"
 #include "gate/next/next_action.h"
@@ -27,6 +30,10 @@
 
 #include <stdlib.h>
 #include <sys/param.h>
+
+#define IF_LISTED                                                                                  \
+	CALL_NOT_SENT SAME_CALL " is sent: it makes a new write if it is none of those below, "    \
+				"and a second write if it is one of them."
 
 enum { LOOK_PAUSE_MS = 250, PAGES_MAX = 50, LIST_MAX_BYTES = 60 * 1024 };
 
@@ -39,6 +46,7 @@ struct confirmation {
 	bool is_appended; /* another rule has refused the request */
 	bool is_refused;
 	bool hides_write;
+	bool has_call_write;	/* the next tool call is listed as its HTTP write */
 	int64_t newest;		/* of the writes that were met */
 	int64_t newest_confirm; /* likewise, of those that had `confirm` */
 
@@ -61,25 +69,34 @@ static enum step list_task(struct request *request, struct operation_id before);
 static enum step review(struct request *request);
 static enum step read_next(struct request *request);
 static enum step conclude(struct request *request);
+static void set_problem(struct request *request, const char *lead);
 
-void confirm_add_to_claim(struct request *request)
+bool confirm_add_to_claim(struct request *request)
 {
 	const struct request_input *input = &request->input;
 	struct store_claim *claim = &request->command.claim;
 	struct store_confirm *facts = facts_of(request);
+	const struct call_facts call = enclosing_call_facts(request);
 	bool has_task = request->command.attempt.task.len > 0;
 
-	facts->applies = request_confirms(request) && request->role != AS_SUBMITTER &&
-			 !input->intake &&
+	facts->applies = (request_confirms(request) || enclosing_call_decides(request)) &&
+			 !call.keeps_error && request->role != AS_SUBMITTER && !input->intake &&
 			 (has_task || (input->run.len && (input->is_tool_call || input->calls)));
 	if (!facts->applies)
-		return;
+		return true;
+	if (call.has_list) { /* the server's own retry is no decision of its model */
+		set_problem(request, "This write was not sent, because its tool call was refused.");
+		return false;
+	}
 	facts->attempt = hash_to_int(input->sender.attempt);
 	facts->key = request->declared->key.digest;
-	facts->is_in_call = input->calls != NULL;
+	if (call.arguments.len) /* the server may put the time into each request */
+		hash_bytes(call.arguments.at, call.arguments.len, &facts->key);
+	facts->is_in_call = call.has_rule;
 	request->is_watched = true;
-	if (has_task)
+	if (has_task && !call.has_rule)
 		claim->retention_ms = MAX(claim->retention_ms, CONFIRM_RETENTION_MS);
+	return true;
 }
 
 enum step confirm_begin(struct request *request)
@@ -159,11 +176,30 @@ static bool is_earlier(const struct request *request, const struct store_operati
 		       .is_other_attempt;
 }
 
+/* A tool call with a rule and the HTTP write beneath it are one write. Only the call is kept. */
+static bool is_listed_otherwise(struct request *request, const struct store_operation *write,
+				bool is_own)
+{
+	const struct action *action = operation_action(request->policy.settings, write);
+	bool *has_call_write = &request->confirmation->has_call_write, is_listed = *has_call_write;
+
+	if (str_equal(write->method, STR(TOOL_CALL_METHOD))) {
+		*has_call_write = false;
+		return is_listed;
+	}
+	if (write->is_kept_for_task || !write->is_per_content || (action && !action->is_implicit))
+		return false;
+	*has_call_write |= is_own && request->input.calls;
+	return !is_own || request->input.is_tool_call;
+}
+
 static void add_earlier(struct request *request, const struct store_operation *write)
 {
 	struct confirmation *it = request->confirmation;
 	bool is_own = withholding_is_callers(request, write);
 
+	if (is_listed_otherwise(request, write, is_own))
+		return;
 	if (facts_of(request)->has_passed_elsewhere &&
 	    !(is_own &&
 	      str_equal(write->upstream, policy_stored_upstream(&request->policy, &it->mem))))
@@ -212,7 +248,9 @@ static bool repeats_refused(const struct request *request)
 	const struct store_confirm *facts = facts_of(request);
 	const struct confirmation *it = request->confirmation;
 	const struct env *env = request->loop->env;
-	int64_t age_ms = (env_monotonic_us(env) - request->input.began_us) / 1000;
+	int64_t age_ms = (env_monotonic_us(env) - request->input.began_us +
+			  enclosing_call_facts(request).earlier_us) /
+			 1000;
 
 	return facts->refused.op && facts->refused.at_ms <= env_wall_ms(env) - age_ms &&
 	       !delivery_precedes_list(request) &&
@@ -237,6 +275,8 @@ static enum step review(struct request *request)
 		return STEP_CHECK;
 	}
 	commit_wait_begin(request);
+	if (enclosing_call_facts(request).was_warned) /* one refusal counts for every rule */
+		it->next = it->count;
 	return read_next(request);
 }
 
@@ -356,20 +396,13 @@ static void keep_others_unreported(struct confirmation *it)
 	}
 }
 
-static void set_problem(struct request *request)
+static void set_problem(struct request *request, const char *lead)
 {
 	request->result.has_operation = false;
+	request->result.id = (struct operation_id){};
 	request->result.outcome = OUTCOME_REFUSED;
 	request_problem(request, PROBLEM_POSSIBLE_REPEAT, NULL);
-	request->result.problem.lead =
-		request->confirmation->is_restart
-			? "This task was restarted, and has already made the writes below. This "
-			  "request was not sent. If it is none of them, send it again unchanged: "
-			  "that makes the write, and so do your later requests."
-			: "An earlier request may already have made this write in other words. "
-			  "This "
-			  "request was not sent. If it is none of the writes below, send it again "
-			  "unchanged: that makes the write.";
+	request->result.problem.lead = lead;
 }
 
 /* If every write proved unmade, the request passes, and the store only learns that. */
@@ -383,10 +416,15 @@ static enum step conclude(struct request *request)
 
 	it->is_refused = it->is_appended || list.len || !list.at;
 	if (it->is_refused && !it->is_appended)
-		set_problem(request);
+		set_problem(request, it->is_restart ? "This task was restarted, and has made or "
+						      "begun the writes below." IF_LISTED
+						    : "An earlier call may have made this write in "
+						      "other words." IF_LISTED);
 	if (it->is_refused)
 		request->result.problem.evidence = list;
-	if (it->is_refused && (request_has_left(request) || !list.at))
+	if (it->is_refused &&
+	    (request_has_left(request) || !list.at ||
+	     (request->input.calls && !enclosing_call_facts(request).can_show_list)))
 		return STEP_ANSWER;
 	if (!it->is_restart)
 		keep_others_unreported(it);

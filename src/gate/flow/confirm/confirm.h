@@ -4,8 +4,8 @@
 
 #include "gate/flow/request.h"
 
-/* Completes the claim in request->command. */
-void confirm_add_to_claim(struct request *request);
+/* Completes the claim in request->command. False: it has refused the request instead. */
+bool confirm_add_to_claim(struct request *request);
 
 /* After STORE_UNCONFIRMED. */
 enum step confirm_begin(struct request *request);

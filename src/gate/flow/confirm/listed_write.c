@@ -49,10 +49,10 @@ static const char *state_text(const struct store_operation *write, const struct 
 		return "Still in progress when the wait ran out, so probably made";
 	default:
 		if (scan && scan->verdict == SCAN_FOUND)
-			return "Made, it seems, although its call failed";
+			return "Seems to have been made, despite its call's error";
 		return scan && scan->verdict == SCAN_EARLY
-			       ? "Not visible yet when the wait ran out, but may still be made"
-			       : "May have been made, although its call failed";
+			       ? "May have been made, and can still appear, as the wait ran out"
+			       : "May have been made";
 	}
 }
 
@@ -85,7 +85,7 @@ static void write_result(struct buf *out, const struct action *action,
 	if (scan && scan->seen.len) {
 		buf_printf(out, " %.*s", STR_ARG(scan->seen));
 	} else if (write->reference.len) {
-		buf_printf(out, " Its result has the ID ");
+		buf_printf(out, " The item that it wrote has the ID ");
 		mask_value(write->reference, QUOTE_MAX, out);
 		buf_append_byte(out, '.');
 	} else {

@@ -104,15 +104,6 @@ bool delivery_missed_warning(const struct request *request, const struct store_o
 		(entry.key == hash_to_int(key) || str_equal(key, write->token)));
 }
 
-bool delivery_follows_refusal(const struct request *request)
-{
-	const struct first_lookup *first = &request->declared->claim.lookups[0].first_lookup;
-
-	return first->was_repeat_refused &&
-	       (swap_entry(request, &first->write, REPORTS_REPEAT, 0, 0).is_refusal ||
-		swap_entry(request, &first->write, REPORTS_UNKNOWN, 0, 0).is_refusal);
-}
-
 /* A refusal with a list is about no operation, so its entry is named after the request. */
 static struct operation_id list_id(const struct request *request)
 {
@@ -136,6 +127,20 @@ bool delivery_precedes_list(const struct request *request)
 	const struct operation_id id = list_id(request);
 
 	return delivery_is_later(request, &id, REPORTS_REPEAT);
+}
+
+/* A list counts only for the first call that follows it. */
+bool delivery_follows_refusal(const struct request *request)
+{
+	const struct first_lookup *first = &request->declared->claim.lookups[0].first_lookup;
+	const struct operation_id list = list_id(request);
+	int64_t listed_us = swap_entry(request, &list, REPORTS_REPEAT, 0, 0).written_us;
+
+	swap_entry(request, &list, REPORTS_REPEAT, listed_us, 0);
+	return listed_us ||
+	       (first->was_repeat_refused &&
+		(swap_entry(request, &first->write, REPORTS_REPEAT, 0, 0).is_refusal ||
+		 swap_entry(request, &first->write, REPORTS_UNKNOWN, 0, 0).is_refusal));
 }
 
 bool delivery_left_to_server(const struct request *request, const struct store_operation *call)

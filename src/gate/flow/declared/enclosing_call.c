@@ -7,6 +7,7 @@
 #include "store/logic/ledger.h"
 
 #include <stdio.h>
+#include <sys/param.h>
 
 #define LOST_US INT64_C(3600000000) /* how long a lost result waits for a retry */
 
@@ -85,6 +86,24 @@ bool enclosing_call_was_warned(const struct request *request, const struct store
 	return next_call(request, NULL) != NULL;
 }
 
+struct call_facts enclosing_call_facts(const struct request *request)
+{
+	struct call_facts facts = {};
+
+	for_each_call (call, request) {
+		facts.has_rule |= call->own_op != 0;
+		facts.keeps_error |= call->keeps_error;
+		facts.was_warned |= call->was_warned;
+		facts.can_show_list |= call->stage == CALL_AT_SERVER && has_room(request, call);
+		facts.earlier_us = MAX(facts.earlier_us, request->input.began_us - call->sent_us);
+		if (request->input.calls->tie == TIE_SHARED)
+			continue;
+		facts.has_list |= call->problem && !id_op(&call->open.operation);
+		facts.arguments = buf_str(&call->arguments);
+	}
+	return facts;
+}
+
 struct call_given *enclosing_call_given(const struct enclosing_call *call,
 					const struct operation_id *write)
 {
@@ -161,7 +180,7 @@ static enum problem refusal_of(const struct request *request)
 	const struct request_result *result = &request->result;
 	enum problem problem = result->problem.problem;
 
-	if (!result->has_operation || request->must_settle || result->problem.finish_by_ms)
+	if (request->must_settle || result->problem.finish_by_ms)
 		return PROBLEM_NONE;
 	if (problem == PROBLEM_POSSIBLE_REPEAT || problem == PROBLEM_OPERATION_RUNNING)
 		return problem;
@@ -223,14 +242,17 @@ void enclosing_call_note(struct request *request)
 	enum problem problem;
 	struct str refusal;
 
-	if (!request->input.calls || !request->result.has_operation)
+	if (!request->input.calls ||
+	    !(request->result.has_operation || request->result.problem.evidence.len))
 		return;
 	problem = refusal_of(request);
 	refusal = problem ? describe(request, problem) : STR("");
 	if (!refusal.at)
 		return;
-	if (problem && enclosing_call_decides(request))
+	if (problem && enclosing_call_decides(request)) {
 		request->result.problem.brief = refusal.at;
+		request->result.problem.is_short = true;
+	}
 	for_each_call (call, request)
 		note(request, call, problem, refusal);
 }
@@ -252,8 +274,10 @@ static struct str describe(const struct request *request, enum problem problem)
 	char id[OPERATION_ID_TEXT + 1];
 
 	operation_id_write(&request->result.id, id);
-	return arena_printf(
-		request->mem, "%s Counterfoil: %s (operation %s).%.*s", lead_of(request, problem),
-		problem_kind(problem)->slug, id,
-		STR_ARG(problem == PROBLEM_POSSIBLE_REPEAT ? wording_evidence(request) : STR("")));
+	return arena_printf(request->mem, "%s Counterfoil: %s%s.%.*s", lead_of(request, problem),
+			    problem_kind(problem)->slug,
+			    request->result.has_operation
+				    ? arena_printf(request->mem, " (operation %s)", id).at
+				    : "",
+			    STR_ARG(request->result.problem.evidence));
 }

@@ -56,6 +56,7 @@ struct enclosing_call {
 	/* It repeats unknown calls: id_op() of the oldest, and of its own operation. Or 0. */
 	int64_t first_op, own_op;
 	bool was_warned;   /* it follows the `possible-repeat` of its own rule */
+	bool keeps_error;  /* its rule would hold its repeat after an error */
 	bool needs_client; /* no stored result would answer its retry */
 	enum call_stage stage;
 
@@ -121,6 +122,16 @@ struct call_given *enclosing_call_given(const struct enclosing_call *call,
 
 /* Will each of its open calls take its refusal to the model, and is there one? */
 bool enclosing_call_can_tell(const struct request *request);
+
+/* What gate/flow/confirm/ needs to know of a request's calls. All zero without one. */
+struct call_facts {
+	bool has_rule, keeps_error, was_warned; /* of any of them */
+	bool can_show_list;			/* one is open, and has room for it */
+	bool has_list;				/* its own call has been refused with one */
+	struct str arguments;			/* of its own call; empty in doubt */
+	int64_t earlier_us; /* how long before the request the first of them was sent */
+};
+struct call_facts enclosing_call_facts(const struct request *request);
 
 /* Do all its calls follow a refusal of their own? That counts for a write from before them. */
 bool enclosing_call_was_warned(const struct request *request, const struct store_operation *write);

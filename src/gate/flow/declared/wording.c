@@ -59,6 +59,11 @@ void wording_complete(const struct request *request, struct request_result *resu
 	problem->ends_by_itself = (request->input.is_tool_call || request_confirms(request)) &&
 				  ends_by_itself(request, problem);
 	needs_no_operator |= problem->ends_by_itself;
+	problem->is_short = problem->ends_by_itself && !request->input.is_tool_call &&
+			    !problem->finish_by_ms &&
+			    (problem_is_unknown(problem->problem) ||
+			     problem->problem == PROBLEM_POSSIBLE_REPEAT ||
+			     problem->problem == PROBLEM_OPERATION_RUNNING);
 	if (!problem->lead && explain_hold(request, problem))
 		needs_no_operator |= !request->policy.action->unique.hold_ms;
 	else if (problem->ends_by_itself && problem_is_unknown(problem->problem) &&
@@ -67,10 +72,9 @@ void wording_complete(const struct request *request, struct request_result *resu
 	if (!problem->lead)
 		problem->lead = lead_of(request, result);
 	if (request->decided.verdict == RETRY_POSSIBLE_REPEAT && !request->input.is_tool_call)
-		problem->detail =
-			arena_printf(request->mem, "%s%.*s", problem->detail ? problem->detail : "",
-				     STR_ARG(wording_evidence(request)))
-				.at;
+		problem->evidence =
+			arena_printf(request->mem, "%.*s%.*s", STR_ARG(wording_evidence(request)),
+				     STR_ARG(problem->evidence));
 	/* A stored reason, such as an approver's, is rarely a sentence. */
 	if (reason.len && str_equal(reason, str_from(problem->detail)))
 		problem->detail = arena_printf(request->mem, "Reason: %s", problem->detail).at;

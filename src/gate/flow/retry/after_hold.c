@@ -10,6 +10,7 @@
 #include "gate/flow/retry/retry.h"
 
 #include "gate/flow/declared/enclosing_call.h"
+#include "gate/flow/declared/wording.h"
 #include "gate/flow/retry/scan.h"
 
 #include <sys/param.h>
@@ -139,33 +140,6 @@ enum step after_hold_wait(struct request *request)
 	request->result.outcome = OUTCOME_UNKNOWN;
 	request_problem(request, PROBLEM_OUTCOME_UNKNOWN, NULL);
 	problem->after_s = (int)MAX((left_ms + 999) / 1000, 1);
-	problem->lead =
-		arena_printf(
-			request->mem,
-			"An earlier identical write may have been made, and can still appear "
-			"for %d s. This call was not sent. The same call again waits for that.",
-			problem->after_s)
-			.at;
+	problem->lead = wording_lead_of_wait(request, problem);
 	return STEP_ANSWER;
-}
-
-void after_hold_explain(struct request *request)
-{
-	struct problem_facts *problem = &request->result.problem;
-	bool is_found = verdict_of(request) == SCAN_FOUND;
-
-	problem->has_advice = request->input.is_tool_call; /* an HTTP client would retry unasked */
-	problem->advice = ADVICE_SAME_KEY;
-	problem->lead =
-		arena_printf(request->mem,
-			     "%s This call was not sent. Calling again sends the call%s, and makes "
-			     "a second write%s.",
-			     is_found
-				     ? "An identical call failed, but its write seems to have been "
-				       "made."
-				     : "An identical call failed, but may have made its write. "
-				       "Check now whether it did.",
-			     request->command.operation.is_asked ? " after a new approval" : "",
-			     is_found ? "" : " if the first made one")
-			.at;
 }

@@ -49,7 +49,6 @@ bool slots_is_taken(const struct request *request, const struct store_operation 
 unsigned after_hold_conditions(struct request *request, const struct retry *retry);
 enum step after_hold_scan(struct request *request);
 enum step after_hold_wait(struct request *request);
-void after_hold_explain(struct request *request);
 
 /* Also there: a model's wait for an unknown write that has no scan, and for its own send after it.
  */

@@ -186,8 +186,7 @@ static enum step refuse_once(struct request *request)
 {
 	struct problem_facts *problem = &request->result.problem;
 
-	refuse(request, OUTCOME_REFUSED, PROBLEM_POSSIBLE_REPEAT,
-	       request->result.state == STATE_UNKNOWN ? NULL : "Repeat it only if that is wanted.");
+	refuse(request, OUTCOME_REFUSED, PROBLEM_POSSIBLE_REPEAT, NULL);
 	/* An HTTP client would retry unasked. */
 	problem->has_advice = request->result.state == STATE_UNKNOWN && request->input.is_tool_call;
 	problem->advice = ADVICE_SAME_KEY;

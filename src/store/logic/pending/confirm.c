@@ -41,7 +41,7 @@ static int read_pass(struct ledger *ledger, const struct store_command *claim,
 	struct passed_attempt pass;
 	int r = alias_read(ledger, pass_of(claim, STR(""), &pass));
 
-	confirm->has_passed_elsewhere = r == 0 && pass.is_partial && !confirm->is_in_call;
+	confirm->has_passed_elsewhere = r == 0 && pass.is_partial;
 	if (confirm->has_passed_elsewhere)
 		r = alias_read(ledger, pass_of(claim, claim->operation.upstream, &pass));
 	confirm->is_new_attempt = !pass.op;
@@ -88,7 +88,9 @@ static int read_unreported(struct ledger *ledger, const struct store_command *cl
 int confirm_read(struct ledger *ledger, struct store_command *claim)
 {
 	struct store_confirm *confirm = confirm_of(claim);
-	int r = confirm && claim->attempt.task.len ? read_pass(ledger, claim, confirm) : 0;
+	int r = confirm && claim->attempt.task.len && !confirm->is_in_call
+			? read_pass(ledger, claim, confirm)
+			: 0;
 
 	if (!confirm || r != 0)
 		return r;

@@ -302,7 +302,7 @@ def read_http(connection):
         http = connection.read_response()
     body = http.json()
     is_problem = body.get('type', '').startswith('urn:counterfoil:problem:')
-    return Response(http.status >= 400, body, body.get('detail', ''), http.outcome, http.operation,
+    return Response(http.status >= 400, body, body.get('detail') or body.get('message', ''), http.outcome, http.operation,
                     body['type'].rpartition(':')[2] if is_problem else None, body.get('retry', {}).get('advice'), http)
 
 
@@ -311,7 +311,7 @@ def read_remote(pending):
         if pending.status == 200:
             return read_tool_result(pending.result())
         body = json.load(pending.stream)
-        return Response(True, body, body.get('detail', ''), problem=body.get('type', '').rpartition(':')[2])
+        return Response(True, body, body.get('detail') or body.get('message', ''), problem=body.get('type', '').rpartition(':')[2])
     finally:
         pending.close()
 
