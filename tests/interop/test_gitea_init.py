@@ -5,7 +5,6 @@ before `init`. Effects are counted in Gitea.
 """
 import json
 import pathlib
-import re
 import threading
 from collections.abc import Iterator
 
@@ -83,7 +82,7 @@ def test_comments_are_made_once(gitea: Gitea, tmp_path: pathlib.Path, query: str
                            '--marker', 'body', '--finish', '10m', '--', *command_of(comment(tested, 'test')))
             text = user.file.read_text()
             assert ran.returncode == 0 and 'profile' not in text and 'order:' not in text
-            user.file.write_text(re.sub(r'timeout: \d+m', 'timeout: 10s', text.replace('settle: 2m', 'settle: 3s')))
+            user.file.write_text(text.replace('settle: 2m', 'settle: 3s') + '    timeout: 10s\n')
 
             script = ''.join(comment(issue, fault, '--max-time 2 || true') + comment(issue, f'after {fault}')
                              for fault in FAULTS)
@@ -98,3 +97,25 @@ def test_comments_are_made_once(gitea: Gitea, tmp_path: pathlib.Path, query: str
         upstream.stop()
     made = [item['body'].partition(':')[0] for item in gitea.api('GET', f'{ISSUES}/{issue}/comments')[55:]]
     assert sorted(made) == sorted(FAULTS + [f'after {fault}' for fault in FAULTS])
+
+
+def test_model_needs_no_search(gitea: Gitea, tmp_path: pathlib.Path) -> None:
+    """`init` finds the list in one repository. In another, a retry is shown its comment, or is sent if that is lost."""
+    tested = gitea.api('POST', ISSUES, {'title': 'Test'})['number']
+    gitea.api('POST', '/user/repos', {'name': 'valves'})
+    other = ISSUES.replace('pumps', 'valves')
+    upstream = Upstream()
+    upstream.default = behaviour(Relay(gitea))
+    try:
+        with User(tmp_path) as user:
+            user.variables.update(API=f'http://127.0.0.1:{upstream.port}', TOKEN=gitea.token)
+            user.run('init', '--host', f'127.0.0.1:{upstream.port}', '--protect', 'POST /*/comments confirm', '--',
+                     *command_of(comment(tested, 'test'))).check_returncode()
+            user.file.write_text(user.file.read_text().replace('settle: 1m', 'settle: 2s'))
+            for fault, status in [('502 after', 22), ('close after', 22), ('502 before', 0), ('close before', 0)]:
+                issue = gitea.api('POST', other, {'title': fault})['number']
+                script = comment(issue, fault).replace(ISSUES, other).replace('send', 'post', 1)
+                ran = user.run('run', '--config', user.file, '--task', str(issue), '--', *command_of(script))
+                assert (ran.returncode, len(gitea.api('GET', f'{other}/{issue}/comments'))) == (status, 1), fault
+    finally:
+        upstream.stop()

@@ -54,7 +54,7 @@ def test_invoice_of_version_1_is_replayed_under_the_new_file(tmp_path: pathlib.P
         assert 'made again' not in init(site)
         assert data_of(site) == (str(site.data) if store == 'named' else PER_USER)
         counterfoil(site, 'run', '--', *pay(ORIGIN, 'A'))
-        assert site.upstream.effects() == 1  # only that of init
+        assert site.upstream.by(lambda seen: seen.method)['POST'] == 1  # only that of init
 
 
 @pytest.mark.parametrize('store', ['stopped', 'running'])
