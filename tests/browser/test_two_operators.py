@@ -178,7 +178,8 @@ def test_write_is_unknown_again(ann: Page, bob: Page, job: Billing, upstream: Up
     ann.wait_text('It is sent only if its client retries')
     assert lose(job, 'INV-1') == id
     ann.button('Mark as executed…', id)
-    assert '1 needs you' in ann.text and 'was sent again after' in card(ann, id)
+    ann.wait_text('1 needs you')
+    assert 'was sent again after' in card(ann, id)
     assert 'it did not happen' not in card(ann, id) and 'Recorded as' not in card(ann, id)
     bob.wait_text('Sends: 2 (was: 1)')
     assert bob.value(WHY) == 'it did not happen' and not bob.button('Mark as not executed').is_enabled()
@@ -242,6 +243,7 @@ def test_two_open_approval_forms(ann: Page, bob: Page, job: Billing, upstream: U
     assert upstream.effects('/refunds') == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('end', ['denied', 'expired', 'reissued'])
 def test_first_approvers_card_follows(ann: Page, bob: Page, job: Billing, gate: Gate, end: str) -> None:
     if end == 'expired':
@@ -294,10 +296,12 @@ def test_colleague_resolves_under_an_open_form(ann: Page, bob: Page, job: Billin
     ann.wait_text('Your form no longer applies')
     shown = card(ann, id)
     assert all(text in shown for text in ('State: Completed', 'bob: ', 'the bank has it', 'nothing in the dashboard'))
-    assert ann.buttons() == ['Discard'] and 'epoch' not in shown and 'needs you' not in ann.text
+    assert ann.buttons() == ['Discard'] and 'epoch' not in shown
+    ann.wait_no_text('needs you')
     assert (job.pay('INV-1').json(), job.upstream.effects('/payments')) == ({'id': 'pay_1'}, 1)
 
 
+@pytest.mark.slow
 def test_tick_survives_new_writes(ann: Page, bob: Page, job: Billing, upstream: Upstream) -> None:
     # One of the selection is resolved by Bob while Ann's form is open, and the form says so.
     ids = [lose(job, f'INV-{n}') for n in range(2)]
@@ -320,6 +324,7 @@ def test_tick_survives_new_writes(ann: Page, bob: Page, job: Billing, upstream: 
     assert [job.shown(id)['state'] for id in ids] == ['queued', 'completed']
 
 
+@pytest.mark.slow
 def test_expanded_approval_survives_new_ones(ann: Page, bob: Page, job: Billing, gate: Gate) -> None:
     # The new ones expire sooner, so they fill the first page.
     id = job.send('/payouts', invoice='OUT-1').operation
