@@ -56,6 +56,7 @@ class Workload:
     is_task: bool = True
     is_keyed: bool = False
     path: str = '/payments'
+    task: str = ''  # of all its writes, which are one attempt
 
 
 DECLARED = Workload()
@@ -161,7 +162,8 @@ class Bench:
         options = {'port': int(subject.service.address.split(':')[1]), 'target': self.target, 'ca': str(subject.ca),
                    'key': subject.key, 'connections': connections, 'seconds': seconds, 'writes': writes,
                    'isProxy': subject.workload.is_proxy, 'isTask': subject.workload.is_task,
-                   'isKeyed': subject.workload.is_keyed, 'path': subject.workload.path}
+                   'isKeyed': subject.workload.is_keyed, 'task': subject.workload.task,
+                   'path': subject.workload.path}
         with subprocess.Popen(['node', ROOT / 'bench/fleet_load.mjs', json.dumps(options)], stdin=subprocess.PIPE,
                               stdout=subprocess.PIPE, text=True) as client:
             assert client.stdout

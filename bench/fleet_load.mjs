@@ -6,7 +6,8 @@ import net from 'node:net';
 import tls from 'node:tls';
 
 /** @type {{port: number, target: string, ca: string, key: string, connections: number, seconds: number,
- *   writes: number, path: string, isProxy: boolean, isTask: boolean, isKeyed: boolean}} The load ends at either limit. */
+ *   writes: number, path: string, isProxy: boolean, isTask: boolean, isKeyed: boolean, task: string}}
+ *   The load ends at either limit. */
 const options = JSON.parse(process.argv[2] ?? '');
 const secureContext = tls.createSecureContext({ ca: readFileSync(options.ca) });
 const STALL_MS = 300000;
@@ -37,6 +38,7 @@ function request() {
   return `POST ${options.path} HTTP/1.1\r\nHost: ${options.target}\r\nContent-Type: application/json\r\n` +
     'Authorization: Bearer bench\r\n' +
     (options.isTask ? `Counterfoil-Task: ${randomUUID()}\r\nCounterfoil-Attempt: ${randomUUID()}\r\n` : '') +
+    (options.task ? `Counterfoil-Task: ${options.task}\r\nCounterfoil-Attempt: 1\r\n` : '') +
     (options.isKeyed ? `Idempotency-Key: ${randomUUID()}\r\n` : '') +
     (options.isProxy ? '' : `Counterfoil-Key: ${options.key}\r\n`) + `Content-Length: ${body.length}\r\n\r\n${body}`;
 }

@@ -69,12 +69,12 @@ def seed_store(bench: Bench, binary: Path, stores: Path, count: int) -> Path:
     return data
 
 
-def serve_copy(bench: Bench, name: str, binary: Path, seed: Path) -> Subject:
+def serve_copy(bench: Bench, name: str, binary: Path, seed: Path, actions: str = KEYED_ACTION) -> Subject:
     folder = bench.folder / name
     shutil.copytree(seed, folder / 'data')
     drop_from_cache(folder / 'data')
     read_into_cache(folder / 'data')
-    return bench.gateway(name, binary=binary, folder=folder, more_actions=KEYED_ACTION)
+    return bench.gateway(name, binary=binary, folder=folder, more_actions=actions)
 
 
 def serve_stores(bench: Bench, options: argparse.Namespace, count: int) -> dict[str, Subject]:
@@ -105,6 +105,17 @@ def measure_writes(bench: Bench, subjects: dict[str, Subject], options: argparse
     # Rounds have a number of writes instead of a length, so that the stores stay equally full.
     return take_turns({name: name for name in subjects}, options.rounds,
                       lambda name: bench.load(subjects[name], writes=options.writes, when_warm=lambda: prepare(name)))
+
+
+def measure_confirm(bench: Bench, options: argparse.Namespace) -> Rounds:
+    """Writes under `per: content` with and without `confirm`. Each kind has one task, which the warm-up fills."""
+    seed = seed_store(bench, options.binary, options.stores or bench.folder, options.stored)
+    subjects = {}
+    for name, confirms in ('content', 'false'), ('confirm', 'true'):
+        workload = dataclasses.replace(fleet.DECLARED, path=f'/payments/{name}', is_task=False, task=name)
+        action = f'{name}: {{route: POST {workload.path}, unique: {{per: content, confirm: {confirms}}}}}'
+        subjects[name] = dataclasses.replace(serve_copy(bench, name, options.binary, seed, action), workload=workload)
+    return measure_writes(bench, subjects, options)
 
 
 def report_writes(bench: Bench, gateways: dict[str, Subject], squid: Subject, options: argparse.Namespace,

@@ -4,6 +4,7 @@ The parts are:
 
     keyed    writes with only an idempotency key, and their replays, over HTTP beside the Node peer
     stored   writes with a business key, through the proxy listener, with many writes stored
+    confirm  writes with `confirm` in one task, beside those without it, with many writes stored
     file     a warm `run -- true` with a large unchanged file
     roots    a warm `run -- true` with and without CA variables
     starts   a first and a warm `run -- true` with 800 and 8,000 keyed actions
@@ -50,6 +51,8 @@ class Goal:
 GOALS = [
     Goal('CPU for a write with an idempotency key, µs', 'first 64', 'cpu', '≤', 0.85, BASELINE),
     Goal('CPU for a write with a business key, {stored:,} stored, µs', 'stored', 'cpu', '≤', 0.9, BASELINE),
+    Goal('CPU for a `per: content` write in a task, {stored:,} stored, µs', 'content', 'cpu'),
+    Goal('The same with `confirm`, µs', 'confirm', 'cpu', '≤', 1.25, 'content'),
     Goal('Keyed writes a second, 64 connections', 'first 64', 'rate', '≥', 1.6, PEER),
     Goal('Keyed writes a second, 256 connections', 'first 256', 'rate', '≥', 2, PEER),
     Goal('p99 of replays, 256 connections, ms', 'replay 256', 'p99', '≤', 1, PEER),
@@ -82,6 +85,11 @@ def measure_stored(folder: Path, stack: contextlib.ExitStack, options: argparse.
     return {'stored': full_store.measure_writes(bench, gateways, options)}
 
 
+def measure_confirm(folder: Path, stack: contextlib.ExitStack, options: argparse.Namespace) -> Results:
+    bench = Bench(options.binary, folder, stack, full_store.upstream_address(options))
+    return {name: {CURRENT: samples} for name, samples in full_store.measure_confirm(bench, options).items()}
+
+
 def measure_runs(folder: Path, stack: contextlib.ExitStack, options: argparse.Namespace, actions: int,
                  environments: dict[str, dict[str, str]]) -> Results:
     runs = {f'{workload}/{name}': warm_run.WarmRun(binary, folder, stack, actions, variables)
@@ -112,7 +120,8 @@ def at_sizes(measure: Callable[[Path, Path, int], Sample], sizes: dict[str, int]
 
 
 PARTS: dict[str, Part] = {
-    'keyed': measure_keyed, 'stored': measure_stored, 'file': measure_file, 'roots': measure_roots,
+    'keyed': measure_keyed, 'stored': measure_stored, 'confirm': measure_confirm,
+    'file': measure_file, 'roots': measure_roots,
     'starts': at_sizes(growth.starts, {'800 actions': 800, '8,000 actions': 8000}),
     'memory': at_sizes(growth.checkouts, {'One checkout': 1, '64 checkouts': 64}),
     'calls': at_sizes(growth.parallel_calls, {'30 calls': 30, '300 calls': 300})}
