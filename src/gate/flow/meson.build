@@ -8,6 +8,7 @@ sources += files(
   'declared/delivery.c',
   'declared/earlier.c',
   'declared/enclosing_call.c',
+  'declared/own_error.c',
   'declared/planned_send.c',
   'declared/read.c',
   'declared/refusal.c',

@@ -8,6 +8,7 @@
 #include "gate/flow/confirm/confirm.h"
 #include "gate/flow/declared/declared.h"
 #include "gate/flow/declared/enclosing_call.h"
+#include "gate/flow/declared/own_error.h"
 #include "gate/flow/declared/planned_send.h"
 #include "gate/flow/declared/wording.h"
 #include "gate/flow/inbox.h"
@@ -66,7 +67,7 @@ enum step step_answer_start(struct request *request)
 		end_piped(request);
 		return FLOW_WAITS;
 	}
-	if (!planned_send_explain(request))
+	if (!planned_send_explain(request) && !own_error_explain(request))
 		relay_upstream_error(request);
 	wording_complete(request, &request->result);
 	enclosing_call_note(request);

@@ -3,6 +3,7 @@
  * content, so the text always says whether anything ran and what to do next.
  */
 #include "base/shell_word.h"
+#include "gate/flow/declared/own_error.h"
 #include "gate/flow/declared/planned_send.h"
 #include "gate/report/declared_report.h"
 #include "gate/tap.h"
@@ -278,6 +279,28 @@ static bool gets_own_response(const struct mcp_call *call, const struct request_
 	       (result->outcome == OUTCOME_UNKNOWN || result->outcome == OUTCOME_NOT_SENT);
 }
 
+/* A note about a write beneath the call has already said what its retry does. */
+static bool send_own_response(struct mcp_call *call, const struct request_result *result)
+{
+	const char *advice = call->rpc.enclosing.problem ? NULL : own_error_advice(call->request);
+	struct editor *editor = &call->editor;
+	struct str response = call->response, message;
+
+	if (strcmp(call->response_kind, "error") != 0)
+		return send_with_metadata(
+			call, result,
+			advice ? mcp_result_add_text(editor, response, str_from(advice))
+			       : response);
+	if (advice) {
+		message = arena_printf(&editor->mem, "%.*s\n%s",
+				       STR_ARG(span_text(editor, SPAN_AT(response, "message"))),
+				       advice);
+		response = span_put(editor, response, SPAN_PATH("message"),
+				    span_quote(editor, message));
+	}
+	return mcp_call_respond(call, "error", response);
+}
+
 /* The finding as structured content; empty unless it fits. It may be a whole tool result. */
 static struct str structured_finding(struct mcp_call *call, struct str found)
 {
@@ -335,9 +358,7 @@ bool mcp_result_send(struct mcp_call *call, const struct request_result *result)
 	if (needs_sign_in(call, result))
 		return mcp_call_respond(call, "error", last_error(call).body);
 	if (gets_own_response(call, result))
-		return strcmp(call->response_kind, "error") == 0
-			       ? mcp_call_respond(call, "error", call->response)
-			       : send_with_metadata(call, result, call->response);
+		return send_own_response(call, result);
 	if (call->own && call->request && call->request->relays_own_attempt)
 		body = mcp_result_of(editor, response_of(call, result), true);
 	else if (is_text)

@@ -150,6 +150,14 @@ def test_automatic_retry_of_an_sdk_does_not_pass_a_refusal(tracker: Tracker, age
     assert tracker.post(second if passes else third, User_Agent=agent).status == 201 and tracker.forge.posts == 2
 
 
+def test_error_says_that_a_retry_searches_only_if_there_is_a_scan(tracker: Tracker, forge: Forge) -> None:
+    gate = tracker.start(*[answer(502, body=b'Bad gateway')] * 2, settle='1m')
+    error = tracker.post()
+    assert error.status == 502 and error.outcome == 'unknown'
+    assert 'The same call again finds out' in error.json()['message'] and 'Bad gateway' in error.json()['message']
+    assert not reload(gate, file(forge)) and tracker.post(account='Bearer b').body == b'Bad gateway'
+
+
 def test_late_write_is_quoted_as_soon_as_it_appears(tracker: Tracker, forge: Forge) -> None:
     tracker.start(answer(504, works=False), settle='1m')
     tracker.post()
