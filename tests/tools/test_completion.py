@@ -52,7 +52,7 @@ class Completion(unittest.TestCase):
         self.assertEqual(complete('secret', ''), ['set', 'list', 'rm'])
         self.assertEqual(complete('help', 'drill', ''), ['cases', 'init'])
         self.assertEqual(complete('drill', 'init', '--o'), ['--openapi', '--output'])
-        self.assertEqual(complete('drill', '--c'), ['--case', '--config', '--check'])
+        self.assertEqual(complete('drill', '--c'), ['--case', '--config', '--confirm', '--check'])
         self.assertEqual(complete('secret', 'set', 'a', '--d'), ['--data'])
         self.assertEqual(complete('audit', 'verify', '--vkey', 'k', '--s'), ['--since', '--state'])
         self.assertEqual(complete('config', 'schema', ''), ['--help'])
