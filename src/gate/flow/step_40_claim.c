@@ -11,6 +11,7 @@
 #include "base/err.h"
 #include "core/rules/downstream_key.h"
 #include "core/rules/inquiry.h"
+#include "core/rules/mask.h"
 #include "core/rules/template.h"
 #include "core/token.h"
 #include "gate/caller/access.h"
@@ -271,7 +272,8 @@ static struct str value_summary(struct request *request)
 {
 	if (!request->input.summary.len &&
 	    (request_confirms(request) || enclosing_call_decides(request)) &&
-	    request->policy.settings->preview.requests && !request->policy.action->field_count)
+	    request->policy.settings->preview.requests &&
+	    !mask_has_secret_fields(request->policy.action))
 		request->input.summary =
 			summary_of_payload(&request->declared->payload, request->mem);
 	return request->input.summary;

@@ -79,6 +79,14 @@ def test_values_are_shown_masked_and_stored_encrypted(start_gate, upstream, path
     assert not any(b'Pump' in each.read_bytes() for each in gate.data.glob('counterfoil.db*'))
 
 
+@pytest.mark.parametrize('is_secret', [False, True])
+def test_values_of_nested_fields_are_shown_unless_one_is_secret(start_gate, path, forge, is_secret):  # noqa: F811
+    fields = {'issue': {'type': 'object', 'fields': {'subject': {'type': 'string', 'secret': is_secret}}}}
+    gate = start_gate(config=file(forge, route=f'POST {path}', fields=fields))
+    assert post(gate, path, json={'issue': {'subject': 'Pump leaks'}}).status == 201
+    assert ('Pump leaks' in listed(post(gate, path, 2, json={'issue': {'subject': 'Other'}}))) != is_secret
+
+
 @pytest.mark.skipif(ON_POSTGRES, reason="a gateway's background work commits too")
 def test_first_attempt_takes_two_commits_for_each_write(start_gate, path, forge):  # noqa: F811
     gate = start_gate(config=file(forge, route=f'POST {path}'))
