@@ -229,5 +229,5 @@ struct str init_lists_guess(const struct searched_writes *writes, struct str rou
 	add(&it, parent_of_location(&it), STR(""));
 	add_reads(&it, writes->trace, false);
 	add_scopes(&it, key);
-	return it.lines;
+	return arena_str(mem, it.lines);
 }
