@@ -13,7 +13,7 @@ export const isAllowed = (operation, attempt) => operation.repeat_allowed?.at >=
 
 function heldRequests(requests, attempt, context) {
 	if (attempt.problem === 'possible-repeat')
-		return h('p', {class: 'hint'}, 'An identical call was refused once, and not sent. Calling again sends it.');
+		return h('p', {class: 'hint'}, 'It was refused once, and not sent. The same request again is sent.');
 	if (!requests.length) {
 		return h('p', {class: 'hint'}, context.may('operate') ?
 			'The request is not available: previews are turned off, it belongs to another account, or newer requests have replaced it.' : 'Only operators can see the request.');

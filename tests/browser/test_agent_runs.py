@@ -52,7 +52,7 @@ def test_held_call_is_shown_with_its_reason(page, gate, tmp_path, request):
     assert outcome(second) == 'possible-repeat'
     page.use_link()
     page.open(f'operations/{operation(first)["id"]}')
-    page.wait_text('Refused as a possible repeat\nRefused request\nAn identical call was refused once, and not sent.')
+    page.wait_text('Refused as a possible repeat\nRefused request\nIt was refused once, and not sent.')
     assert 'Allow once' not in page.buttons()
     assert outcome(client.call('create_issue')) == 'created'
 
