@@ -374,10 +374,10 @@ simulate: ## SEED, SEEDS or SECONDS; takes JOBS, SCRIPT and a kind, such as BUSI
 		$(if $(IS_TIMED),--seconds '$(SECONDS)') $(SCRIPT:%=--script '%') \
 		$(if $(call given,JOBS),--jobs '$(JOBS)') \
 		$(if $(BUSINESS)$(DECLARED),--business) $(if $(CONTRACT),--contract) \
-		$(if $(FINISH),--finish) $(if $(SERVER),--server))
+		$(if $(FINISH),--finish) $(if $(CONFIRM),--confirm) $(if $(SERVER),--server))
 
 # The kinds of history.
-KINDS = --business --contract --finish --server
+KINDS = --business --contract --finish --confirm --server
 # Run a simulator command for each kind, also after one kind has failed.
 each_kind = status=0; for kind in $(KINDS); do \
 	echo "simulate $$kind"; $(1) $$kind || status=1; done; exit $$status
@@ -390,6 +390,7 @@ check-simulation: build-sanitized build-tests ## the simulator's fixed seeds; ta
 	$(call fixed_seeds,--business,1000,$(FIXED_SEEDS))
 	$(call fixed_seeds,--contract,2000,$(FIXED_SEEDS))
 	$(call fixed_seeds,--finish,1000,$(FIXED_SEEDS))
+	$(call fixed_seeds,--confirm,1000,4000)
 	$(call fixed_seeds,--server,200,2000)
 	$(call each_kind,$(SANITIZER_OPTIONS) build-asan/$(SIMULATOR) --jobs 2 \
 		--count $(call sampled,100,3000))

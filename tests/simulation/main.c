@@ -35,6 +35,7 @@ static const char usage[] =
 	"  --contract      generate clients of declared writes, and changes of the file (default)\n"
 	"  --finish        generate such clients whose unknown writes have `finish`, `hold` or\n"
 	"                  the outbox\n"
+	"  --confirm       generate models that restart, or reword their retries\n"
 	"  --server        generate tool calls whose server writes under a profile\n"
 	"  --clients KIND  run only the seeds with such clients: http, run, mcp or remote\n"
 	"  --postgres URL  use this database, and DELETE its schema 'counterfoil'\n"
@@ -93,7 +94,7 @@ static const struct client_kind *kind_of(char **argument)
 static void choose_generator(generate_fn *generate)
 {
 	if (options.generate)
-		die("use only one of --business, --contract, --finish and --server");
+		die("use only one of --business, --contract, --finish, --confirm and --server");
 	options.generate = generate;
 }
 
@@ -121,6 +122,8 @@ static void read_options(char **argument)
 			choose_generator(contract_generate);
 		else if (strcmp(*argument, "--finish") == 0)
 			choose_generator(finish_generate);
+		else if (strcmp(*argument, "--confirm") == 0)
+			choose_generator(confirm_generate);
 		else if (strcmp(*argument, "--server") == 0)
 			choose_generator(server_generate);
 		else if (strcmp(*argument, "--keep-going") == 0)

@@ -67,6 +67,7 @@ const struct option_row option_rows[OPTION_COUNT] = {
 	[BOUND] = {"bound", LEVEL_CLIENT},
 	[NO_ATTEMPT] = {"no_attempt", LEVEL_CLIENT},
 	[COOKIES] = {"cookies", LEVEL_CLIENT},
+	[RAISES] = {"raises", LEVEL_CLIENT},
 	[OUTSIDE] = {"outside", LEVEL_STEP},
 	[BROKEN_JOB] = {"broken_job", LEVEL_ATTEMPT},
 	[SILENT] = {"silent", LEVEL_ATTEMPT},

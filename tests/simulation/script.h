@@ -84,6 +84,7 @@ enum option {
 	BOUND,	    /* its API key, to its task */
 	NO_ATTEMPT, /* in its headers */
 	COOKIES,    /* each request has new routing and analytics cookies */
+	RAISES,	    /* it restarts after each `possible-repeat` */
 	DIFFER,	    /* of its step: like CHANGE, for every attempt */
 	OUTSIDE,    /* of its step: its item exists without the gateway; 2: with another amount */
 	NO_ITEM,    /* of its attempt */

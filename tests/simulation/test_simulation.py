@@ -89,6 +89,12 @@ class Simulation(unittest.TestCase):
                      'list: shows the write', 'list: lets a lost write be sent', 'list: cannot be read'):
             self.assertIn(part, summary)
 
+    def test_models_are_shown_their_earlier_writes(self):
+        summary = self.assert_passes('--confirm', '--count', 200)
+        for part in ('restart: a request is refused', 'restart: a write is sent', 'write is hidden',
+                     'older writes are counted', 'reworded: a retry is refused', 'follows another refusal'):
+            self.assertIn(part, summary)
+
     def test_servers_writes_follow_the_rule_of_their_call(self):
         summary = self.assert_passes('--server', '--count', 200)
         for part in ('possible-repeat', 'outcome-unknown', 'An equal item', 'was not sent', 'is repeated', 'crash',

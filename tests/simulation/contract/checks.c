@@ -406,6 +406,7 @@ void contract_check_arrival(struct submission *request)
 	finish_check_arrival(request);
 	if (is_per_content(request))
 		content_check_arrival(request);
+	listing_check_arrival(request);
 	if (request->action->has_hold)
 		hold_check_arrival(request);
 	for_each_submission (each) {
@@ -663,6 +664,9 @@ void contract_check_response(struct submission *request)
 	check_store_wait(request);
 	check_poll(request);
 	finish_check_response(request);
+	listing_check_response(request);
+	if (is_list_refusal(request))
+		return;
 	if (is_per_content(request))
 		content_check_response(request);
 	if (request->action->has_hold)

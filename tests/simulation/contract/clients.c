@@ -189,6 +189,8 @@ static bool follow_remedy(struct sender *sender)
 	/* A tool call gets no 401 when another client has let their shared token expire. */
 	if (names(request, "with a valid credential") && sender->calm_tries == TRIES_MAX / 2)
 		sender->client->token++;
+	if (is_repeat_refusal(request) && sender->client->line->option[RAISES])
+		restart(sender->client);
 	if (is_denied_access(request))
 		restore_account();
 	else if (has_problem(request, "other-caller"))

@@ -53,7 +53,7 @@ static bool may_be_given_before(const struct submission *write, const struct sub
 		    MAX(each->began, write->revealed) <= noticed(request->began))
 			return true;
 	}
-	return false;
+	return write->revealed && listing_may_have_told(write, request);
 }
 
 /* Can a commit have failed that recorded the write, or that the answer was given? */
@@ -87,7 +87,7 @@ bool content_may_be_unrecorded(const struct submission *write, const struct subm
 	return may_have_lost_commit(write, answer);
 }
 
-static bool was_given_before(const struct submission *write, const struct submission *request)
+bool content_was_given_before(const struct submission *write, const struct submission *request)
 {
 	for_each_submission (each) {
 		if (each->result == write && each->is_success &&
@@ -145,7 +145,7 @@ bool content_has_key_ended(const struct submission *write, const struct submissi
 	int64_t recorded = write->recorded;
 
 	if (content_may_repeat_key(request) || write->blocked.is_sent ||
-	    !(was_finished(write) || was_given_before(write, request)))
+	    !(was_finished(write) || content_was_given_before(write, request)))
 		return false;
 	if (write->succeeded && is_undisturbed() && !contract.gained)
 		recorded = MIN(recorded, noticed(write->succeeded));
@@ -205,7 +205,7 @@ static bool needs_refusal(const struct submission *write, const struct submissio
 				      (each->ended >= write->revealed && each->result != write))
 			return false;
 	}
-	return how == POSSIBLY || !write->freed.is_sent;
+	return how == POSSIBLY || !(write->freed.is_sent || listing_may_have_told(write, request));
 }
 
 void content_check_arrival(const struct submission *request)

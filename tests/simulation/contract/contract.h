@@ -170,6 +170,7 @@ struct submission {
 	int content[CONTENT_COUNT];
 	int account, user, token; /* NOBODY: it has no API key, or no credential for the upstream */
 	int task, attempt, key;	  /* 0: it has none */
+	int session;		  /* of a tool call; or 0 */
 	bool is_bound;		  /* its API key, to its task */
 	int some_file, every_file; /* the flags of the files that can have decided it */
 	bool has_older_file;	   /* than one that removed a part of its key */
@@ -213,6 +214,7 @@ struct submission {
 	int retry_after_s;
 	bool is_success;
 	struct str text, operation, state, outcome, problem;
+	struct str list;	   /* of earlier writes, which `text` then lacks; or empty */
 	struct submission *result; /* whose effect it names; or NULL */
 	struct submission *error;  /* to which the upstream gave this error; or NULL */
 
@@ -369,6 +371,7 @@ bool file_edit_accepting(int flag);
 
 void contract_generate(uint64_t seed, struct script *out);
 void finish_generate(uint64_t seed, struct script *out);
+void confirm_generate(uint64_t seed, struct script *out);
 
 /* outlines.c */
 
@@ -508,6 +511,8 @@ bool was_rejected_before(const struct submission *write, const struct submission
 
 /* Of a write that has executed or is about to: is the request certainly its retry? */
 bool content_holds_key(const struct submission *write, const struct submission *request);
+/* Has a client certainly been given its result before the request? */
+bool content_was_given_before(const struct submission *write, const struct submission *request);
 /* Is the request certainly not its retry? */
 bool content_has_key_ended(const struct submission *write, const struct submission *request);
 /* Can a stored write have the request's idempotency key? */
@@ -551,6 +556,17 @@ void hold_check_arrival(const struct submission *request);
 void hold_check_response(const struct submission *request);
 /* It got possible-repeat for an unknown write. */
 void hold_check_refusal(const struct submission *request);
+
+/* listing.c */
+
+/* Moves a list of earlier writes from its `text` to its `list`. */
+void listing_read(struct submission *request);
+/* Was it refused for that list alone? */
+bool is_list_refusal(const struct submission *request);
+/* Can another request have been given a list with that write, before this one was decided? */
+bool listing_may_have_told(const struct submission *write, const struct submission *request);
+void listing_check_arrival(const struct submission *request);
+void listing_check_response(const struct submission *request);
 
 /* progress.c */
 

@@ -12,6 +12,7 @@
 #include <stdio.h>
 
 static const char *api_keys[CLIENTS_MAX]; /* or empty */
+static int sessions[CLIENTS_MAX];	  /* the request that opened its connection */
 
 bool entrance_is_attached(const struct client *client)
 {
@@ -274,8 +275,13 @@ void entrance_send(struct submission *request, struct str operation, event_fn *o
 	if (!client->connection || client->connection->has_eof) {
 		client_disconnect(client);
 		client->connection = socket_pair(on_ready, client);
+		sessions[client->index] = request->number;
 		enter(request, client->connection->peer);
 	}
+	if (contract.is_wrapped)
+		request->session = sessions[client->index];
+	else if (contract.has_tools) /* they are stateless, so it is their run or API key */
+		request->session = is_direct(client) ? 1 + client->index : request->attempt;
 	if (operation.len)
 		socket_write(client->connection, query_of(request, operation));
 	else
@@ -320,12 +326,14 @@ bool entrance_receive(struct submission *request)
 	if (!text.len)
 		return false;
 	(contract.is_wrapped ? read_result : read_response)(request, text);
+	request->text = text;
+	listing_read(request);
+	text = request->text;
 	if (!request->operation.len && str_contains(text, STR(" op_"))) /* in the remedy */
 		request->operation =
 			str_of(str_after(text, STR(" op_")).at - strlen("op_"), OPERATION_ID_TEXT);
 	request->retry_after_s = number_after(
 		text, is_cap_refusal(request) && !request->status ? "\"after\":" : "Retry-After: ");
-	request->text = text;
 	request->answered = moment();
 	request->result = submission_after(text, "\"id\":\"effect-");
 	if (str_contains(text, STR("hit-for-")))

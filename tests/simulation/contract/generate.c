@@ -524,3 +524,73 @@ void finish_generate(uint64_t seed, struct script *out)
 	out->lines->option[STORE_SERVER] |= (int)(seed % 2);
 	out->lines->option[OK_FALSE] = seed % 3 == 0;
 }
+
+/* Most attempts lose their result or fail, and the next one restarts or has other words. */
+static void add_model_attempt(struct generator *generator)
+{
+	static const enum option faults[] = {LOSE_REQUEST, LOSE_RESPONSE, FAIL_BEFORE,
+					     FAIL_AFTER,   FAIL_EARLY,	  TIMEOUT};
+	uint64_t *state = &generator->state;
+	int *option = add_line(generator, LEVEL_ATTEMPT)->option;
+	enum option fault = faults[random_below(state, COUNT_OF(faults))];
+
+	option[NEW_RUN] |= !random_below(state, 3);
+	option[REWORD] |= random_below(state, 2);
+	option[ERASE] = !random_below(state, 20);
+	option[EDIT] = 0;
+	if (random_below(state, 2))
+		return;
+	option[fault] = 1 + random_below(state, 3);
+	if (fault == TIMEOUT || !random_below(state, 4)) {
+		option[TIMEOUT] = 5 + random_below(state, 20);
+		option[LATENCY] = 60 + random_below(state, 35);
+		option[BACKOFF] = random_below(state, 2) * random_below(state, 120);
+		option[SILENT] = !random_below(state, 3);
+	}
+}
+
+/* Returns its line. Only the last two of its steps have faults. */
+static struct line *add_model(struct generator *generator, const struct endpoint *route, int steps)
+{
+	uint64_t *state = &generator->state;
+	struct line *client = add_line(generator, LEVEL_CLIENT);
+
+	client->option[TASK] |= !client->option[TASK] && random_below(state, 5);
+	client->option[RAISES] = client->option[TASK] && !random_below(state, 3);
+	for (int item = 0; item < steps; item++) {
+		struct line *step = add_line(generator, LEVEL_STEP);
+
+		step->route = route;
+		step->option[ITEM] = random_below(state, 4) ? item : 0;
+		step->option[KEYLESS] |= random_below(state, 2);
+		for (int left = item < steps - 2 ? 0 : random_below(state, 3); left; left--)
+			add_model_attempt(generator);
+	}
+	return client;
+}
+
+void confirm_generate(uint64_t seed, struct script *out)
+{
+	enum { LONG_EVERY = 50, LONG_STEPS = 24 }; /* more writes than a list has lines */
+	/* The first two have `confirm` over HTTP too. */
+	static const char *const routes[] = {"confirmed", "listed", "content", "content_approved",
+					     "content_queued"};
+	struct generator generator = {.state = seed, .next = out->lines};
+	uint64_t *state = &generator.state;
+	const struct client_kind *kind = kinds[2 + random_below(state, COUNT_OF(kinds) - 2)];
+	const struct endpoint *route = contract_route_named(
+		str_from(routes[random_below(state, kind->calls_tools ? COUNT_OF(routes) : 2)]));
+	bool is_long = seed % LONG_EVERY == 0, is_calm = is_long || random_below(state, 2);
+
+	memset(out, 0, sizeof(*out));
+	for (int i = 0; i < COUNT_OF(frequencies); i++)
+		generator.uses[i] = random_below(state, 100) < frequencies[i].scripts &&
+				    !(is_calm && frequencies[i].level == LEVEL_ATTEMPT);
+	for (int left = is_long ? 1 : 1 + random_below(state, 2); left; left--)
+		add_model(&generator, route, is_long ? LONG_STEPS : 1 + random_below(state, 3))
+			->kind = kind;
+	out->lines->option[FILE_FLAGS] = (random_below(state, 3) ? SHORTER : 0) |
+					 (random_below(state, 2) ? HAS_SAME_USER : 0);
+	keep_keys(out);
+	out->lines->option[STORE_SERVER] |= (int)(seed % 2);
+}

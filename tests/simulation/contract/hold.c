@@ -84,7 +84,7 @@ static bool may_have_been_told(const struct submission *write, const struct subm
 				(each->ended <= noticed(request->began) || !is_undisturbed())))
 			return true;
 	}
-	return false;
+	return listing_may_have_told(write, request);
 }
 
 /* Is it certainly unknown, and the newest write that the request's caller has with this key? */
