@@ -339,8 +339,8 @@ websockets: []
 # vendor SDKs and native otherwise. One of: auto | native | transparent.
 client_mode: transparent
 # With `json`, the gateway's errors are sent as application/json unless Accept names
-# application/problem+json. Some SDKs show their text only then. The body is the same.
-# Defaults to `problem`. One of: problem | json.
+# application/problem+json, and also have their text in `description`. Some SDKs show it
+# only then. Defaults to `problem`. One of: problem | json.
 # error_format: json
 
 statuses:

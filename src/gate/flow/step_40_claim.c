@@ -27,6 +27,7 @@
 #include "gate/upstream/key_values.h"
 #include "gate/upstream/marking.h"
 #include "gate/view/summary.h"
+#include "json/span.h"
 
 /* A question, but for what only the operation knows. One that lacks a value cannot be asked. */
 static int fill_question(struct request *request, struct str get, struct str *out_question)
@@ -267,16 +268,23 @@ static bool searches_by_digest(const struct request *request)
 		template_has(action->lookup.get, token) || template_has(action->job.get, token));
 }
 
-/* For an action that declares nothing to show. A restarted model recognises its write by this. */
-static struct str value_summary(struct request *request)
+/* A restarted model recognises its write by its values, which a profile's summary may lack. */
+static struct str value_summary(struct request *request, struct str declared)
 {
-	if (!request->input.summary.len &&
+	const struct action *action = request->policy.action;
+	struct str *values = &request->input.summary;
+
+	if (declared.len && !action->is_implicit)
+		return declared;
+	if (!values->len && request->declared &&
 	    (request_confirms(request) || enclosing_call_decides(request)) &&
-	    request->policy.settings->preview.requests &&
-	    !mask_has_secret_fields(request->policy.action))
-		request->input.summary =
-			summary_of_payload(&request->declared->payload, request->mem);
-	return request->input.summary;
+	    request->policy.settings->preview.requests && !mask_has_secret_fields(action))
+		*values = summary_of_payload(&request->declared->payload, request->mem);
+	if (!declared.len || !values->len)
+		return declared.len ? declared : *values;
+	return arena_printf(request->mem, "{\"text\":%.*s,\"fields\":%.*s}",
+			    STR_ARG(SPAN_AT(declared, "text")),
+			    STR_ARG(SPAN_AT(*values, "fields")));
 }
 
 enum step step_claim_start(struct request *request)
@@ -326,8 +334,8 @@ enum step step_claim_start(struct request *request)
 		return request_problem(request, PROBLEM_OVERLOADED, NULL);
 	if (request->declared && !confirm_add_to_claim(request))
 		return STEP_ANSWER;
-	if (!request->command.operation.summary.len)
-		request->command.operation.summary = value_summary(request);
+	request->command.operation.summary =
+		value_summary(request, request->command.operation.summary);
 	if (request->role != AS_SUBMITTER) /* its write was accepted, so it cannot be refused now */
 		memory_set_mode(request->mem, MEMORY_REPLAY);
 	return request_ask(request);

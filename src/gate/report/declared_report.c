@@ -301,6 +301,10 @@ static const char *way_out(const struct request *request)
 		return differs_in(request, request->decided.differing,
 				  way_out_of_difference(request));
 	case PROBLEM_POSSIBLE_REPEAT:
+		if (!request->result.has_operation)
+			return "It was refused once, with a list of writes that it may repeat in "
+			       "other "
+			       "words. A further identical call is sent";
 		if (request->result.state == STATE_UNKNOWN)
 			return "It repeated a call whose outcome is unknown, and was refused once. "
 			       "A further identical call is sent, and may make a second write";

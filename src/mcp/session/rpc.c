@@ -64,6 +64,9 @@ static void enclose(struct mcp_session *session, struct mcp_rpc *rpc)
 					.sent_us = now_us,
 					.ends_us = (rpc->call ? rpc->call->began_us : now_us) +
 						   1000 * mcp_settings(session)->mcp.wait_ms};
+	static_assert((int)CALL_ATTEMPT_SIZE == (int)RUN_ID_SIZE);
+	memcpy(rpc->enclosing.attempt, mcp_enclosing_run(session).at,
+	       mcp_enclosing_run(session).len);
 	buf_init(&rpc->enclosing.arguments, MCP_MESSAGE_MAX);
 	enclosing_call_open(&session->hub->attach->calls, &rpc->enclosing);
 	mcp_bypass_begin(rpc);

@@ -26,8 +26,9 @@ static void write_request(struct buf *out, const struct action *action,
 			   STR_ARG(str_cut(path, PATH_SHOWN_MAX)), STR_ARG(write->action));
 	if (summary_mask(write->summary, path, &summary)) {
 		values = SPAN_AT(buf_str(&summary), "text");
-		if (!span_opens(values, '"'))
-			values = SPAN_AT(buf_str(&summary), "fields");
+		if (span_opens(values, '"'))
+			buf_printf(out, ", %.*s", STR_ARG(values));
+		values = SPAN_AT(buf_str(&summary), "fields");
 		if (values.len > strlen("{}"))
 			buf_printf(out, " with %.*s", STR_ARG(values));
 	}

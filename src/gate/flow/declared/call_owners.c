@@ -195,10 +195,14 @@ static int tie(struct request *request, struct list *calls, struct str run,
 		else
 			owners->tie = TIE_SHARED;
 	}
+	/* The server has a run of its own, but a restart's list must not take it for an attempt. */
+	if (values && first && first->attempt[0] && str_equal(request->input.sender.attempt, run) &&
+	    !request->policy.action->unique.is_per_task)
+		request->input.sender.attempt = arena_str(request->mem, str_from(first->attempt));
 	owners->all = calls;
 	owners->run = run;
 	request->input.calls = owners;
-	return 0;
+	return !values || request->input.sender.attempt.at ? 0 : FAIL_MEMORY;
 }
 
 int enclosing_call_find(struct request *request, struct list *calls, struct str run)

@@ -15,7 +15,7 @@
 
 struct request;
 
-enum { CALL_WRITE_SIZE = 200, CALL_GIVEN_MAX = 1024 };
+enum { CALL_ATTEMPT_SIZE = 32, CALL_WRITE_SIZE = 200, CALL_GIVEN_MAX = 1024 };
 
 enum call_tie {
 	TIE_ONLY,      /* no other call can have made the write */
@@ -46,6 +46,7 @@ struct enclosing_call {
 	/* The session's. It is linked while the server has the call. */
 	struct list link;
 	struct str run; /* that carries the server's requests; empty if it was never linked */
+	char attempt[CALL_ATTEMPT_SIZE]; /* the run around its wrapper; or empty */
 	uint64_t number;
 	struct arena *mem;
 	int64_t sent_us;      /* monotonic */

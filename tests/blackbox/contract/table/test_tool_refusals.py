@@ -97,7 +97,7 @@ def test_held_call_is_warned_and_told_when_to_repeat(gateway, name, longest):
 
 @pytest.mark.parametrize('name', ['held', 'lapsing', 'probed'])
 def test_lost_response(gateway, name):
-    job = Job(gateway, name, '')
+    job = Job(gateway, name, f'lost-{name}')
     lost = fails(job, LOST)
     ends_with_its_server(job)
     for refusal in lost, job.is_refused('outcome-unknown'):
