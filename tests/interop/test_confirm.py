@@ -13,9 +13,9 @@ from harness.upstream import Upstream
 from servers import installed
 
 CLIENT = pathlib.Path(__file__).parent / 'clients/confirm.mjs'
-ROUTES = {'anthropic': '/v1/notes', 'openai': '/v1/conversations', 'stripe': '/v1/customers', 'octokit': '/api/v1/issues',
-          'gitbeaker': '/api/v4/groups', 'grammy': '/{token}/sendMessage', 'resend': '/emails',
-          'jira': '/rest/api/3/issue'}
+ROUTES = {'anthropic': '/v1/notes', 'openai': '/v1/conversations', 'stripe': '/v1/customers',
+          'octokit': '/api/v1/issues', 'gitbeaker': '/api/v4/groups', 'grammy': '/{token}/sendMessage',
+          'resend': '/emails', 'jira': '/rest/api/3/issue'}
 Calls = Callable[..., list[dict[str, Any]]]
 
 

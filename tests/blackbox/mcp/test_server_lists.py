@@ -1,5 +1,7 @@
 """A profile's own writes beneath a tool call are shown to a model that restarts or rewords."""
 import json
+import pathlib
+from collections.abc import Iterator
 from typing import Any
 
 import pytest
@@ -12,10 +14,17 @@ from harness.upstream import Hold, Upstream, answer, held
 from harness.waiting import eventually
 
 from .test_server_http import start
-from .test_server_profile import COMMENTS, TOOL, begin_slow_read, cancel, is_refusal, shell  # noqa: F401
+from .test_server_profile import COMMENTS, TOOL, begin_slow_read, cancel, is_refusal
 
 pytestmark = pytest.mark.every_case
 by_rule = pytest.mark.parametrize('actions', [{}, TOOL], ids=['recorded tool', 'protected tool'])
+
+
+@pytest.fixture
+def shell(tmp_path: pathlib.Path) -> Iterator[Shell]:
+    shell = Shell(tmp_path)
+    yield shell
+    shell.stop()
 
 
 class Job:
@@ -65,11 +74,12 @@ def test_restart_lists_each_write_once_and_refuses_once(shell: Shell, upstream: 
 
 
 @pytest.mark.parametrize('report', ['isError', 'rpc', 'hidden'])
-def test_whole_list_arrives_however_the_server_retries_and_reports(shell: Shell, upstream: Upstream, report: str) -> None:
+def test_whole_list_arrives_despite_the_servers_retries(shell: Shell, upstream: Upstream, report: str) -> None:
     job, bodies = Job(shell, upstream, {}), [f'Write {number}: ' + 'the boiler leaks. ' * 8 for number in range(20)]
     assert all(job.makes(body) for body in bodies)
     job.restart()
-    response = json.dumps(job.client.receive(job.client.begin('create_issue', steps=job.steps('New', tries=3), report=report)))
+    call = job.client.begin('create_issue', steps=job.steps('New', tries=3), report=report)
+    response = json.dumps(job.client.receive(call))
     assert all(response.count(f'Write {number}: ') == 1 for number in range(20)) and job.forge.posts == 20
 
 

@@ -297,12 +297,17 @@ def basic(user, password):
     return 'Basic ' + base64.b64encode(f'{user}:{password}'.encode()).decode()
 
 
+def message_of(problem: dict) -> str:
+    """A refusal under `confirm` has no `detail`."""
+    return problem.get('detail') or problem.get('message', '')
+
+
 def read_http(connection):
     with connection:
         http = connection.read_response()
     body = http.json()
     is_problem = body.get('type', '').startswith('urn:counterfoil:problem:')
-    return Response(http.status >= 400, body, body.get('detail') or body.get('message', ''), http.outcome, http.operation,
+    return Response(http.status >= 400, body, message_of(body), http.outcome, http.operation,
                     body['type'].rpartition(':')[2] if is_problem else None, body.get('retry', {}).get('advice'), http)
 
 
@@ -311,7 +316,7 @@ def read_remote(pending):
         if pending.status == 200:
             return read_tool_result(pending.result())
         body = json.load(pending.stream)
-        return Response(True, body, body.get('detail') or body.get('message', ''), problem=body.get('type', '').rpartition(':')[2])
+        return Response(True, body, message_of(body), problem=body.get('type', '').rpartition(':')[2])
     finally:
         pending.close()
 
