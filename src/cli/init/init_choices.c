@@ -545,7 +545,8 @@ bool init_choices_complete(struct init_choices *choices)
 	if (!has_asked || choices->all.is_same_user)
 		return is_complete;
 	fputs(choices->writer == WRITER_MODEL
-		      ? "\nAfter a restart, the model is shown only its own user's writes.\n"
+		      ? "\nThe model is shown only its own user's writes. If its token can change\n"
+			"between two requests or runs, answer y, or it may repeat them.\n"
 		      : "\n",
 	      stderr);
 	if (init_ask("Is every run the same user, even with a renewed token? [y/N]", line))
