@@ -340,6 +340,11 @@ static void conclude(struct request *request)
 		seen = STR("The API's list has no new item from that call.");
 	} else if (!seen.len && scan->verdict == SCAN_UNCLEAR) {
 		seen = report_doubt(request, ask);
+	} else if (seen.len && ask->verdict != INQUIRY_ABSENT) {
+		seen = arena_printf(&step->mem,
+				    "%.*s That is only part of the list, so the write may be "
+				    "among the rest.",
+				    STR_ARG(seen));
 	}
 	/* Each search would add to the request's memory. */
 	if (!str_equal(seen, step->seen))
