@@ -20,12 +20,13 @@ struct refused_request {
 };
 
 struct store_confirm {
-	bool applies;	 /* the request has `confirm`, and a task or MCP session */
-	int64_t attempt; /* a digest */
-	struct hash key; /* the request's business key */
-	bool is_in_call; /* its tool call has a rule, which stands for it in a restart's list */
-	bool has_passed; /* the worker has found nothing to tell it */
-	bool is_partial; /* with that: its attempt has not been shown other upstreams' writes */
+	bool applies;	    /* the request has `confirm`, and a task or MCP session */
+	int64_t attempt;    /* a digest */
+	struct hash key;    /* the request's business key */
+	bool is_in_call;    /* its tool call has a rule, which stands for it in a restart's list */
+	bool spans_callers; /* another credential in its task may be a renewed token */
+	bool has_passed;    /* the worker has found nothing to tell it */
+	bool is_partial;    /* with that: its attempt has not been shown other upstreams' writes */
 
 	/* out */
 	bool is_new_attempt;	   /* of a task, and none of its requests has passed, */
@@ -33,6 +34,7 @@ struct store_confirm {
 	/* The caller's writes to its action and path whose end nobody has told it, newest first. */
 	struct operation_id unreported[CONFIRM_LISTED_MAX];
 	size_t unreported_count;
+	bool has_other_caller;		/* one of them has, under spans_callers */
 	bool is_list_spent;		/* their stored list has writes, and all have been told */
 	struct refused_request refused; /* only with one of those */
 };

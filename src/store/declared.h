@@ -103,11 +103,12 @@ struct store_declared {
 	int64_t found_ms;      /* out: when they were read */
 };
 
-/* Does its send follow or replace an equal write? Then it is no rewording of another. */
-static inline bool declared_is_retry(const struct store_declared *claim)
+/* The retry of an equal write is no rewording of another, but only its own caller's has a rule. */
+static inline bool confirm_may_be_reworded(const struct store_declared *claim)
 {
-	return !operation_id_equal(&claim->target, &(struct operation_id){}) ||
-	       !operation_id_equal(&claim->follows, &(struct operation_id){});
+	return claim->confirm.has_other_caller ||
+	       (operation_id_equal(&claim->target, &(struct operation_id){}) &&
+		operation_id_equal(&claim->follows, &(struct operation_id){}));
 }
 
 #endif

@@ -268,13 +268,13 @@ static bool searches_by_digest(const struct request *request)
 		template_has(action->lookup.get, token) || template_has(action->job.get, token));
 }
 
-/* A restarted model recognises its write by its values, which a profile's summary may lack. */
+/* A restarted model recognises its write by its values, which a declared summary may lack. */
 static struct str value_summary(struct request *request, struct str declared)
 {
 	const struct action *action = request->policy.action;
 	struct str *values = &request->input.summary;
 
-	if (declared.len && !action->is_implicit)
+	if (declared.len && !action->is_implicit && !(action->field_count && action->keeps_unknown))
 		return declared;
 	if (!values->len && request->declared &&
 	    (request_confirms(request) || enclosing_call_decides(request)) &&

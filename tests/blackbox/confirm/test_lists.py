@@ -47,6 +47,14 @@ def test_write_that_proves_absent_stops_nothing(tracker, forge, attempt):  # noq
     assert len(forge.items) == 2
 
 
+def test_absent_write_is_named_beside_a_list(tracker, forge):  # noqa: F811
+    gate = tracker.start(lost(drop()), settle='1s')
+    post(gate, forge.path, json={'title': 'Pump leaks'})
+    post(gate, forge.path, json={'title': 'Book a plumber'})
+    made, _, absent = listed(post(gate, forge.path, 2, json={'title': 'Other'})).partition('Not made')
+    assert 'Book a plumber' in made and 'Pump leaks' not in made and 'Pump leaks' in absent
+
+
 def test_wait_that_runs_out_is_named(tracker, forge):  # noqa: F811
     gate = tracker.start(lost(drop()), wait='1s', settle='1m')
     post(gate, forge.path, json={'title': 'Pump leaks'})
@@ -85,6 +93,13 @@ def test_values_of_nested_fields_are_shown_unless_one_is_secret(start_gate, path
     gate = start_gate(config=file(forge, route=f'POST {path}', fields=fields))
     assert post(gate, path, json={'issue': {'subject': 'Pump leaks'}}).status == 201
     assert ('Pump leaks' in listed(post(gate, path, 2, json={'issue': {'subject': 'Other'}}))) != is_secret
+
+
+def test_values_beside_the_declared_fields_are_shown(start_gate, path, forge):  # noqa: F811
+    gate = start_gate(config=file(forge, route=f'POST {path}', fields={'project': {'type': 'integer'}},
+                                  unknown_fields='keep'))
+    assert post(gate, path, json={'project': 7, 'subject': 'Pump leaks'}).status == 201
+    assert 'Pump leaks' in listed(post(gate, path, 2, json={'project': 7}))
 
 
 @pytest.mark.skipif(ON_POSTGRES, reason="a gateway's background work commits too")

@@ -115,7 +115,7 @@ def test_retry_waits_for_settle_and_takes_no_older_or_different_item(shell: Shel
     shell.use(clock := Clock(shell.home))
     forge = Forge(upstream, COMMENTS)
     client = connect(shell, forge, mcp={'wait': '2s'})
-    forge.add(APPROVE, age=130)  # the API's clock does not move with the gateway's
+    forge.add(APPROVE, age=200)  # the API's clock does not move with the gateway's
     forge.faults.append(answer(504, works=False))
     post(client, forge)
     forge.add({'body': '/approve cancel'})

@@ -53,6 +53,7 @@ struct confirmation {
 	/* Newest first. Those before `next` have been read. */
 	struct told_write writes[CONFIRM_LISTED_MAX];
 	struct str lines[CONFIRM_LISTED_MAX];
+	struct str absent[CONFIRM_LISTED_MAX]; /* in place of the line of one that proved unmade */
 	size_t count, next;
 	size_t older; /* beyond the list */
 
@@ -93,6 +94,7 @@ bool confirm_add_to_claim(struct request *request)
 	if (call.arguments.len) /* the server may put the time into each request */
 		hash_bytes(call.arguments.at, call.arguments.len, &facts->key);
 	facts->is_in_call = call.has_rule;
+	facts->spans_callers = has_task && !input->is_tool_call && !input->calls;
 	request->is_watched = true;
 	if (has_task && !call.has_rule)
 		claim->retention_ms = MAX(claim->retention_ms, CONFIRM_RETENTION_MS);
@@ -154,7 +156,7 @@ static enum step list_unreported(struct request *request)
 	struct confirmation *it = request->confirmation;
 
 	it->newest = it->newest_confirm = 0;
-	if (!it->is_appended && declared_is_retry(&request->declared->claim))
+	if (!it->is_appended && !confirm_may_be_reworded(&request->declared->claim))
 		return pass(request);
 	for (; it->count < facts->unreported_count; it->count++) {
 		it->writes[it->count].id = facts->unreported[it->count];
@@ -315,8 +317,10 @@ static void add_line(struct request *request, const struct store_operation *writ
 	struct told_write *told = &it->writes[it->next];
 
 	told->is_listed = is_own;
-	if (scan && scan->verdict == SCAN_ABSENT && !record_is_unconfirmed(write))
+	if (scan && scan->verdict == SCAN_ABSENT && !record_is_unconfirmed(write)) {
+		it->absent[it->next] = listed_write_line(request, write, is_own, scan);
 		return;
+	}
 	it->lines[it->next] = listed_write_line(request, write, is_own, scan);
 	told->has_result = is_own && record_is_done(write);
 	/* Within an attempt, an SDK may be about to retry that write by itself. */
@@ -377,6 +381,11 @@ static struct str write_list(const struct request *request)
 		buf_printf(&out, "\n%s%zu older write%s not shown.",
 			   it->pages == PAGES_MAX ? "Over " : "", it->older,
 			   it->older == 1 ? " is" : "s are");
+	/* An earlier list may have had it, and a model does not trust an omission. */
+	for (size_t i = it->count; i-- > 0;) {
+		if (it->absent[i].len)
+			buf_printf(&out, "\nBeside those: %.*s", STR_ARG(it->absent[i]));
+	}
 	out.len = number || it->older ? out.len : 0;
 	out.is_spoiled = false; /* the lines that fit are better than none */
 	return text_take(&out, request->mem);

@@ -49,6 +49,8 @@ static const char *state_text(const struct store_operation *write, const struct 
 	case WRITE_IN_FLIGHT:
 		return "Still in progress when the wait ran out, so probably made";
 	default:
+		if (scan && scan->verdict == SCAN_ABSENT && !record_is_unconfirmed(write))
+			return "Not made, so it is still missing";
 		if (scan && scan->verdict == SCAN_FOUND)
 			return "Seems to have been made, despite its call's error";
 		return scan && scan->verdict == SCAN_EARLY

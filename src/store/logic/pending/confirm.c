@@ -64,11 +64,13 @@ static int read_unreported(struct ledger *ledger, const struct store_command *cl
 			   alias_unreported_writes(&claim->operation, &claim->attempt, &list));
 
 	confirm->unreported_count = 0;
+	confirm->has_other_caller = false;
 	confirm->is_list_spent = list.first != 0;
 	link.next = list.first;
 	arena_init(&mem, INT32_MAX);
 	for (int i = 0; r >= 0 && link.next && i < CONFIRM_LISTED_MAX; i++) {
 		struct store_operation *write;
+		bool is_other;
 
 		r = alias_read(ledger, alias_unreported_write(link.next, &link));
 		if (r != 0 || !link.op || link.is_listed)
@@ -77,9 +79,12 @@ static int read_unreported(struct ledger *ledger, const struct store_command *cl
 		if (r != 0 || !is_unreported(write))
 			continue;
 		confirm->is_list_spent = false;
-		if (!header_digests_differ(write->header_digests, &claim->caller.headers,
-					   HEADERS_FOR_LIST, NULL))
-			confirm->unreported[confirm->unreported_count++] = write->id;
+		is_other = header_digests_differ(write->header_digests, &claim->caller.headers,
+						 HEADERS_FOR_LIST, NULL);
+		if (is_other && !confirm->spans_callers)
+			continue;
+		confirm->has_other_caller |= is_other;
+		confirm->unreported[confirm->unreported_count++] = write->id;
 	}
 	arena_fini(&mem);
 	return MIN(r, 0);
@@ -110,7 +115,7 @@ bool confirm_stops_claim(const struct store_command *claim)
 	    (claim->claim.must_not_send && !claim->approval.needed && !claim->claim.rules.has_lock))
 		return false;
 	return confirm->is_new_attempt ||
-	       (confirm->unreported_count && !declared_is_retry(declared));
+	       (confirm->unreported_count && confirm_may_be_reworded(declared));
 }
 
 /* Writing */

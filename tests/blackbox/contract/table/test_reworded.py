@@ -84,12 +84,20 @@ def test_identical_retry_keeps_its_protection_after_another_request_was_refused(
     model.is_sent(text='one')
 
 
-def test_other_actions_tasks_and_callers_pass(model):
+def test_retry_with_a_renewed_token_is_refused_once_and_sees_nothing(model):
+    if not model.is_http:
+        pytest.skip("another caller's tool call is sent at once")
+    model.gets(502, {'error': 'Private error'}, text='Private words')
+    assert not re.search('Private', repr(model.is_shown('not shown', text='Private words', token=RENEWED)))
+    model.is_sent(text='Private words', token='Bearer third-opaque-token')
+
+
+def test_other_actions_tasks_and_accounts_pass(model):
     plan = times_out(model, text='Private words')
     plan.release()
     model.is_sent(name='note', text='two')
     model.is_sent(task=model.task + '-other', text='two')
-    assert not re.search('Private', repr(model.is_sent(text='two', token=RENEWED)))
+    model.is_sent(text='two', account='another')
     model.is_shown('Private words', text='three')
 
 
