@@ -228,8 +228,10 @@ void content_check_refusal(const struct submission *request)
 {
 	const struct submission *write = submission_after(request->text, "effect-");
 
-	for_each_submission (each) { /* a response that was too large to store is not quoted */
-		if (!write && each->may_lack_response && has_same_key(each, request, POSSIBLY))
+	for_each_submission (each) { /* an erased or overlong response is not quoted */
+		if (!write &&
+		    (each->may_lack_response || (each->executed && each->erased.is_sent)) &&
+		    has_same_key(each, request, POSSIBLY))
 			return;
 	}
 	if (!write || request->is_success || request->arrivals)

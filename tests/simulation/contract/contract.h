@@ -375,7 +375,14 @@ void confirm_generate(uint64_t seed, struct script *out);
 
 /* outlines.c */
 
-enum outline_topic { ABOUT_RULES, ABOUT_CONTENT, ABOUT_CAPS, ABOUT_STORAGE, ABOUT_FINISH };
+enum outline_topic {
+	ABOUT_RULES,
+	ABOUT_CONTENT,
+	ABOUT_CAPS,
+	ABOUT_STORAGE,
+	ABOUT_FINISH,
+	ABOUT_CONFIRM
+};
 
 void contract_outline(uint64_t *state, enum outline_topic topic, struct script *out);
 

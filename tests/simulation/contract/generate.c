@@ -571,7 +571,11 @@ static struct line *add_model(struct generator *generator, const struct endpoint
 
 void confirm_generate(uint64_t seed, struct script *out)
 {
-	enum { LONG_EVERY = 50, LONG_STEPS = 24 }; /* more writes than a list has lines */
+	enum {
+		OUTLINE_EVERY = 7,
+		LONG_EVERY = 50,
+		LONG_STEPS = 24
+	}; /* more writes than a list has lines */
 	/* The first two have `confirm` over HTTP too. */
 	static const char *const routes[] = {"confirmed", "listed", "content", "content_approved",
 					     "content_queued"};
@@ -586,6 +590,10 @@ void confirm_generate(uint64_t seed, struct script *out)
 	for (int i = 0; i < COUNT_OF(frequencies); i++)
 		generator.uses[i] = random_below(state, 100) < frequencies[i].scripts &&
 				    !(is_calm && frequencies[i].level == LEVEL_ATTEMPT);
+	if (seed % OUTLINE_EVERY == 0) {
+		add_outline(&generator, ABOUT_CONFIRM, out);
+		return;
+	}
 	for (int left = is_long ? 1 : 1 + random_below(state, 2); left; left--)
 		add_model(&generator, route, is_long ? LONG_STEPS : 1 + random_below(state, 3))
 			->kind = kind;

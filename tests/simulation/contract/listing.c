@@ -150,7 +150,7 @@ static bool has_own_operation(const struct submission *write)
 /* Did it reach the upstream by then, and can the gateway not know that it had no effect? */
 static bool must_count(const struct submission *write, int64_t time)
 {
-	bool stays_unknown = write->after.lost && write->arrivals == 1 &&
+	bool stays_unknown = (write->after.lost || write->in_progress) && write->arrivals == 1 &&
 			     !write->action->route.has_probe && !write->action->has_list &&
 			     !write->after.stopped.is_sent && !write->examined.len;
 
@@ -212,8 +212,8 @@ static bool may_repeat_refused(const struct submission *repeat)
 {
 	for_each_submission (each) {
 		if (shares_scope(each, repeat) && has_same_key(each, repeat, POSSIBLY) &&
-		    each->began <= noticed(repeat->began) && may_be_refused(each) &&
-		    !is_outdated(each, repeat))
+		    (each->answered ? each->ended : each->began) <= noticed(repeat->began) &&
+		    may_be_refused(each) && !is_outdated(each, repeat))
 			return true;
 	}
 	return false;
@@ -245,17 +245,16 @@ static void check_new_attempt(const struct submission *request)
 /* Did the gateway know, before the request, that this write's client lacks its outcome? */
 static bool is_untold(const struct submission *write, const struct submission *request)
 {
-	bool has_left = write->left && write->revealed > noticed(write->left) &&
-			!write->faults->option[DISCONNECT] && !world.crashed;
-	bool is_lost = write->after.lost && write->after.dropped && write->ended &&
-		       write->ended <= request->began && !write->is_revealed;
-	bool has_error = write->after.lost && !contract.has_tools && write->answered &&
-			 write->ended <= request->began && !write->is_revealed;
+	int64_t ended = write->revealed ? write->revealed : write->after.lost;
+	bool has_left = write->left && noticed(write->left) < request->began &&
+			(!ended || noticed(write->left) < ended) &&
+			!(contract.is_wrapped && write->faults->option[DISCONNECT]) &&
+			!world.crashed;
+	bool is_unknown = write->after.lost && is_before(write->answered, request) &&
+			  !write->is_revealed && (write->after.dropped || write->status >= 500);
 
-	if (trap_active_until(TRAP_FAILED_COMMIT) || trap_active_until(TRAP_UNCERTAIN_COMMIT) ||
-	    !must_count(write, request->at) || write->examined.len ||
-	    !((has_left && noticed(write->left) < request->began) || (is_lost && write->answered) ||
-	      has_error))
+	if (!(has_left || is_unknown) || !must_count(write, request->at) || write->examined.len ||
+	    trap_active_until(TRAP_FAILED_COMMIT) || trap_active_until(TRAP_UNCERTAIN_COMMIT))
 		return false;
 	for_each_submission (each) {
 		if (each != write && each != request &&

@@ -287,6 +287,26 @@ static const char *const finish_outlines[] = {
 	("client http file=32768; step held_approved keyless=0|1; attempt timeout=20 approve"
 	 " lose_request backoff=20; attempt timeout=20 approve backoff=20"),
 };
+
+#define MODEL \
+	"client http|http|remote|mcp task file=32768 in_run=0|1 raises=0|0|1; step confirmed|listed"
+
+static const char *const confirm_outlines[] = {
+	/* A refused request comes again two attempts later, perhaps after another write. */
+	MODEL "; step * item=1 give_up; attempt new_run; step * item=1|2|2 give_up=0|0|1"
+	"; attempt backoff=50; step * item=1; attempt new_run",
+
+	/* The client leaves, and rewords its request before or after the write ends. */
+	MODEL " keyless; attempt timeout=10 latency=60|90|250 fail_after=0|0|2 backoff=40|100|300"
+	"; attempt reword new_run=0|0|1 timeout=0|0|20 backoff=0|40",
+
+	/* Two requests of one attempt overlap, while the earlier attempt's write is open. */
+	"client http task file=32768; step confirmed|listed give_up"
+	"; attempt latency=90|250 lose_response=0|1"
+	"; client http same_account task no_attempt; step * item=1 keyless pause=10"
+	"; client http same_account task no_attempt; step * item=1|1|2 keyless pause=10|40|85"
+	"; attempt timeout=0|0|20",
+};
 /* clang-format on */
 
 void contract_outline(uint64_t *state, enum outline_topic topic, struct script *out)
@@ -298,7 +318,8 @@ void contract_outline(uint64_t *state, enum outline_topic topic, struct script *
 		      [ABOUT_CONTENT] = {content_outlines, COUNT_OF(content_outlines)},
 		      [ABOUT_CAPS] = {cap_outlines, COUNT_OF(cap_outlines)},
 		      [ABOUT_STORAGE] = {storage_outlines, COUNT_OF(storage_outlines)},
-		      [ABOUT_FINISH] = {finish_outlines, COUNT_OF(finish_outlines)}};
+		      [ABOUT_FINISH] = {finish_outlines, COUNT_OF(finish_outlines)},
+		      [ABOUT_CONFIRM] = {confirm_outlines, COUNT_OF(confirm_outlines)}};
 
 	script_from_outline(topics[topic].list[random_below(state, topics[topic].count)], state,
 			    out);
