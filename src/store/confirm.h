@@ -34,7 +34,6 @@ struct store_confirm {
 	/* The caller's writes to its action and path whose end nobody has told it, newest first. */
 	struct operation_id unreported[CONFIRM_LISTED_MAX];
 	size_t unreported_count;
-	bool has_other_caller;		/* one of them has, under spans_callers */
 	bool is_list_spent;		/* their stored list has writes, and all have been told */
 	struct refused_request refused; /* only with one of those */
 };

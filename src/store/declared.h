@@ -103,12 +103,4 @@ struct store_declared {
 	int64_t found_ms;      /* out: when they were read */
 };
 
-/* The retry of an equal write is no rewording of another, but only its own caller's has a rule. */
-static inline bool confirm_may_be_reworded(const struct store_declared *claim)
-{
-	return claim->confirm.has_other_caller ||
-	       (operation_id_equal(&claim->target, &(struct operation_id){}) &&
-		operation_id_equal(&claim->follows, &(struct operation_id){}));
-}
-
 #endif

@@ -169,6 +169,16 @@ def test_late_write_is_quoted_as_soon_as_it_appears(tracker: Tracker, forge: For
     assert tracker.post().status == 201 and forge.posts == 2
 
 
+@pytest.mark.slow
+def test_late_item_of_an_equal_write_is_not_taken_for_a_second_one(tracker: Tracker, forge: Forge) -> None:
+    tracker.start(answer(504, works=False), answer(502, works=False), settle='5s')
+    tracker.post()
+    time.sleep(3.2)  # beyond the precision of the item's time
+    forge.add(ISSUE)
+    assert tracker.is_refused('ID 1') and tracker.post().status == 502
+    assert tracker.is_refused('maybe from another write')
+
+
 def test_lost_write_takes_three_calls_if_settle_is_twice_the_wait(tracker: Tracker) -> None:
     tracker.start(lost(drop()), wait='1s', settle='2s')
     began = time.monotonic()

@@ -77,8 +77,8 @@ static void account_by_time(struct new_items *items, const struct other_write *w
 	if (write->is_identical) {
 		if (!assign(items, EQUALITY_EQUAL, write->sent, is_certain) && is_certain)
 			assign(items, EQUALITY_EQUAL, (struct instant){0, INT64_MAX}, false);
-	} else if (is_certain && !assign(items, EQUALITY_OTHER, write->sent, true) &&
-		   !assign(items, EQUALITY_EMPTY, write->sent, true)) {
+	} else if (is_certain && !assign(items, EQUALITY_EMPTY, write->sent, true) &&
+		   !assign(items, EQUALITY_OTHER, write->sent, true)) {
 		assign(items, EQUALITY_EQUAL, write->sent, false);
 	}
 }

@@ -156,8 +156,6 @@ static enum step list_unreported(struct request *request)
 	struct confirmation *it = request->confirmation;
 
 	it->newest = it->newest_confirm = 0;
-	if (!it->is_appended && !confirm_may_be_reworded(&request->declared->claim))
-		return pass(request);
 	for (; it->count < facts->unreported_count; it->count++) {
 		it->writes[it->count].id = facts->unreported[it->count];
 		it->newest = it->newest_confirm =

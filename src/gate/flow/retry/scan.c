@@ -130,8 +130,8 @@ static void add_other(struct search *search, const struct store_operation *other
 		return;
 	search->others[search->other_count++] = (struct other_write){
 		.reference = names_parent ? STR("") : other->reference,
-		.sent = {other->sent_ms,
-			 other->state == STATE_RUNNING ? INT64_MAX : other->updated_ms},
+		/* One without a result may commit at any time. */
+		.sent = {other->sent_ms, record_is_done(other) ? other->updated_ms : INT64_MAX},
 		.is_done = record_is_done(other),
 		.is_identical = hash_equal(&other->fingerprint, &write->fingerprint),
 		.has_same_path = str_equal(other->path, write->path),

@@ -64,7 +64,6 @@ static int read_unreported(struct ledger *ledger, const struct store_command *cl
 			   alias_unreported_writes(&claim->operation, &claim->attempt, &list));
 
 	confirm->unreported_count = 0;
-	confirm->has_other_caller = false;
 	confirm->is_list_spent = list.first != 0;
 	link.next = list.first;
 	arena_init(&mem, INT32_MAX);
@@ -81,9 +80,10 @@ static int read_unreported(struct ledger *ledger, const struct store_command *cl
 		confirm->is_list_spent = false;
 		is_other = header_digests_differ(write->header_digests, &claim->caller.headers,
 						 HEADERS_FOR_LIST, NULL);
-		if (is_other && !confirm->spans_callers)
+		/* The caller's identical retry has been judged against its own write. */
+		if (is_other ? !confirm->spans_callers
+			     : operation_id_equal(&write->id, &claim->claim.declared->follows))
 			continue;
-		confirm->has_other_caller |= is_other;
 		confirm->unreported[confirm->unreported_count++] = write->id;
 	}
 	arena_fini(&mem);
@@ -108,14 +108,12 @@ int confirm_read(struct ledger *ledger, struct store_command *claim)
 
 bool confirm_stops_claim(const struct store_command *claim)
 {
-	const struct store_declared *declared = claim->claim.declared;
 	const struct store_confirm *confirm = confirm_of(claim);
 
 	if (!confirm || confirm->has_passed || claim->claim.is_held ||
 	    (claim->claim.must_not_send && !claim->approval.needed && !claim->claim.rules.has_lock))
 		return false;
-	return confirm->is_new_attempt ||
-	       (confirm->unreported_count && confirm_may_be_reworded(declared));
+	return confirm->is_new_attempt || confirm->unreported_count;
 }
 
 /* Writing */

@@ -84,6 +84,15 @@ def test_identical_retry_keeps_its_protection_after_another_request_was_refused(
     model.is_sent(text='one')
 
 
+def test_return_to_an_unsent_wording_is_refused(model):
+    if not model.is_http:
+        pytest.skip("a tool's error stops no other call")
+    model.gets(429, text='First wording')
+    model.gets(502, text='Second wording')
+    model.is_shown('Second wording', text='First wording')
+    model.is_sent(text='First wording')
+
+
 def test_retry_with_a_renewed_token_is_refused_once_and_sees_nothing(model):
     if not model.is_http:
         pytest.skip("another caller's tool call is sent at once")
