@@ -1,6 +1,7 @@
 """The list of a restart or a reworded retry, beyond the table: scans, crashes, forms and what it costs."""
 import concurrent.futures
 import time
+import uuid
 
 import pytest
 
@@ -53,6 +54,16 @@ def test_absent_write_is_named_beside_a_list(tracker, forge):  # noqa: F811
     post(gate, forge.path, json={'title': 'Book a plumber'})
     made, _, absent = listed(post(gate, forge.path, 2, json={'title': 'Other'})).partition('Not made')
     assert 'Book a plumber' in made and 'Pump leaks' not in made and 'Pump leaks' in absent
+
+
+def test_automatic_retry_of_an_sdk_does_not_pass_the_list(tracker, forge):  # noqa: F811
+    gate = tracker.start()
+    post(gate, forge.path, json={'title': 'Pump leaks'})
+    headers = [('Counterfoil-Task', 'job-1'), ('Counterfoil-Attempt', '2'), ('User-Agent', 'OpenAI/Python 2.1')]
+    first, second = str(uuid.uuid4()), str(uuid.uuid4())
+    assert [gate.post(forge.path, key, account='Bearer a', json={'title': 'Order a seal'}, headers=headers).status
+            for key in (first, first, second)] == [422, 422, 201]
+    assert forge.posts == 2
 
 
 def test_wait_that_runs_out_is_named(tracker, forge):  # noqa: F811

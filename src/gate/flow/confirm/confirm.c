@@ -275,6 +275,8 @@ static enum step review(struct request *request)
 		return STEP_CHECK;
 	}
 	commit_wait_begin(request);
+	/* A refusal would be lost on a client that times out just as the wait ends. */
+	request->wait_until_ms -= MAX(request->wait_until_ms - request->loop->now_ms, 0) / 10;
 	if (enclosing_call_facts(request).was_warned) /* one refusal counts for every rule */
 		it->next = it->count;
 	return read_next(request);

@@ -110,8 +110,10 @@ struct str listed_write_line(struct request *request, const struct store_operati
 		buf_append_byte(&text, '.');
 		write_result(&text, action, write, scan);
 	} else {
-		buf_printf(&text, "%.*s. It had other credentials, so its content is not shown.",
-			   STR_ARG(write->action));
+		buf_printf(
+			&text,
+			"%.*s. It had other credentials or headers, so its content is not shown.",
+			STR_ARG(write->action));
 	}
 	terminal_append(&line, buf_str(&text));
 	buf_fini(&text);

@@ -92,16 +92,22 @@ static enum client_report warning_of(enum operation_state state)
 }
 
 /* An SDK generates a key for each call, so a request that repeats one is no model's decision. */
-bool delivery_missed_warning(const struct request *request, const struct store_operation *write)
+static bool missed_refusal(const struct request *request, struct delivery_entry entry,
+			   struct str first_key)
 {
-	const struct delivery_entry entry =
-		swap_entry(request, &write->id, warning_of(write->state), 0, 0);
 	struct str key = request->declared->claim.token;
 
 	return entry.written_us > request->input.began_us ||
 	       (entry.written_us > 0 && request->input.began_us - entry.written_us < SDK_RETRY_US &&
 		request->input.is_from_sdk && !request->input.calls && key_is_generated(key) &&
-		(entry.key == hash_to_int(key) || str_equal(key, write->token)));
+		(entry.key == hash_to_int(key) || str_equal(key, first_key)));
+}
+
+bool delivery_missed_warning(const struct request *request, const struct store_operation *write)
+{
+	return missed_refusal(request,
+			      swap_entry(request, &write->id, warning_of(write->state), 0, 0),
+			      write->token);
 }
 
 /* A refusal with a list is about no operation, so its entry is named after the request. */
@@ -126,7 +132,7 @@ bool delivery_precedes_list(const struct request *request)
 {
 	const struct operation_id id = list_id(request);
 
-	return delivery_is_later(request, &id, REPORTS_REPEAT);
+	return missed_refusal(request, swap_entry(request, &id, REPORTS_REPEAT, 0, 0), STR(""));
 }
 
 /* A list counts only for the first call that follows it. */
