@@ -97,7 +97,7 @@ class Simulation(unittest.TestCase):
 
     def test_servers_writes_follow_the_rule_of_their_call(self):
         summary = self.assert_passes('--server', '--count', 200)
-        for part in ('possible-repeat', 'outcome-unknown', 'An equal item', 'was not sent', 'is repeated', 'crash',
+        for part in ('possible-repeat', 'outcome-unknown', 'An equal item', 'made once', 'is repeated', 'crash',
                      'stops a call', 'resent with its key'):
             self.assertIn(part, summary)
 
