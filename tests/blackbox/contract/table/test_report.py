@@ -71,6 +71,8 @@ def test_undeclared_repeat(start, kind):
     assert re.search(r'/chat: possible duplicate: sent again unchanged.*per: content.*by: \[FIELD\].*`for: 10m`',
                      report), report
     follow_advice(job, report)
+    if 'mcp' in job.entrance.features:
+        job.is_refused('possible-repeat', 'This task was restarted', name='chat')
     job.bank.will(500)
     job.request(1, name='chat')
     job.is_refused('outcome-unknown', name='chat')
@@ -198,6 +200,10 @@ def test_call_that_is_refused_once_is_not_held(start):
     job.is_sent()
     job.is_refused('possible-repeat')
     assert end(job)[0].startswith('2 writes, 1 refused')
+    job.entrance.restart()
+    job.is_refused('possible-repeat', 'This task was restarted', amount=1)
+    summary, report = end(job)
+    assert summary.startswith('1 write, 1 refused') and 'with a list of writes' in report
 
 
 @everywhere
@@ -250,6 +256,8 @@ def test_writes_without_an_id(start, kind):
     assert '/transfer: possible duplicate' in report and ('refused once' in report) == is_tool, report
     job.entrance.actions['mail']['unique']['for'] = '1s'
     job.entrance.restart()
+    if is_tool:
+        job.is_refused('possible-repeat', 'This task was restarted', text='reminder')
     job.bank.will(500)
     lost = job.request(1, text='reminder')
     eventually(lambda: not job.begin(text='reminder')().is_error)
