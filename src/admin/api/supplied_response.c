@@ -188,9 +188,11 @@ struct result_owner decision_find_owner(const struct store_operation *write, str
 {
 	struct str path = write->path, segment;
 	struct result_owner owner = {0};
+	bool is_post = str_equal(write->method, STR("POST"));
 
+	/* Every edit of an item has its ID. Earlier in a POST's path, it is a parent's. */
 	while (str_split(&path, '/', &segment)) {
-		if (str_equal(segment, id)) /* every edit of an item has its ID */
+		if (str_equal(segment, id) && !(is_post && path.len))
 			return owner;
 	}
 	for (size_t i = 0; i < list->found_count && !owner.is_certain; i++) {

@@ -243,6 +243,14 @@ def test_equal_id_under_another_path_is_only_a_warning(gate, upstream, path, tok
         assert supply(gate, lose(gate, upstream, path + '/31', token + edit, json={}), '{"id": 31}').status == 200
 
 
+def test_parents_id_in_the_path_does_not_excuse_another_writes_result(gate, upstream, path, token):
+    first, second = (lose(gate, upstream, path + '/77/issues', token + n, json={}) for n in 'ab')
+    assert supply(gate, first, '{"id": 77}').status == 200
+    refusal = supply(gate, second, '{"id": 77}')
+    assert refusal.status == 400 and first in refusal.json()['detail']
+    assert supply(gate, second, '{"id": 77}', confirm=True).status == 200
+
+
 def test_replacement_reaches_the_next_retry_and_is_audited(gate, upstream, path, token):
     operation = lose(gate, upstream, path, token, json={'ref': 'A-1'})
     assert supply(gate, operation, '{"id": 1}').json()['response']['supplied']
