@@ -14,9 +14,9 @@ static const char *const effect_words[] = {
 	[EFFECT_WRITE] =
 		"add append buy copy create duplicate fork forward insert invite new pay place "
 		"post publish reply resend send share submit trigger upload checkin "
-		"movefunds movemoney",
+		"checkout movefunds movemoney",
 	[EFFECT_OVERWRITE] =
-		"activate assign change close complete configure deactivate disable edit enable "
+		"activate assign change close configure deactivate disable edit enable "
 		"lock mark modify move overwrite patch pause put rename reopen replace reset "
 		"resolve restore resume set switch sync unassign unlock update upsert writefile",
 	[EFFECT_DELETE] = "archive cancel clean cleanup clear del delete destroy discard "
@@ -34,8 +34,10 @@ static const char *const effect_words[] = {
 		"read retrieve search show stats status validate verify view whoami",
 };
 
-/* As the last word, these outrank an earlier one, as in task_list_create. */
-static const char final_write_words[] = "add append create send submit";
+/* These outrank an earlier word, which may name a resource or a product, as in list_add_member. */
+static const char creating_words[] = "add append create send submit";
+/* These name neither, so only a creating word at the end outranks them. */
+static const char reading_verbs[] = "describe explain fetch get preview read retrieve validate";
 /* Only as the last word, because run_payroll and execute_trade are writes. */
 static const char final_command_words[] = "execute run";
 
@@ -53,23 +55,44 @@ static enum tool_effect effect_at(const struct words *name, size_t at)
 	return EFFECTS;
 }
 
+static enum tool_effect effect_of_part(const struct words *part)
+{
+	enum tool_effect effect = EFFECTS;
+	bool is_reading = false;
+
+	if (words_end_in(creating_words, part))
+		return EFFECT_WRITE;
+	for (size_t i = 0; i < part->count; i++) {
+		enum tool_effect own = effect_at(part, i);
+		/* As in create_or_update_file. */
+		bool follows_or = i && name_is_among(part->at[i - 1], "or");
+
+		if (effect == EFFECTS ||
+		    (follows_or ? own == EFFECT_OVERWRITE
+				: !is_reading && name_is_among(part->at[i], creating_words)))
+			effect = own;
+		is_reading |= name_is_among(part->at[i], reading_verbs);
+	}
+	if (effect != EFFECTS)
+		return effect;
+	return words_end_in(final_command_words, part) ? EFFECT_COMMAND : EFFECT_WRITE;
+}
+
+/* Each part around "and" is judged alone. One that writes decides, or else the first. */
 enum tool_effect tool_effect_guess(struct str text)
 {
 	const struct words name = words_of_operation(text);
 	enum tool_effect effect = EFFECTS;
 
-	if (words_end_in(final_write_words, &name))
-		return EFFECT_WRITE;
-	for (size_t i = 0; i < name.count; i++) {
-		enum tool_effect own = effect_at(&name, i);
-		struct str before = i ? name.at[i - 1] : STR("");
+	for (size_t i = 0; i <= name.count; i++) {
+		struct words part = {0};
+		enum tool_effect own;
 
-		/* As in find_and_send, and in create_or_update_file. */
-		if (effect == EFFECTS || (own == EFFECT_WRITE && name_is_among(before, "and")) ||
-		    (own == EFFECT_OVERWRITE && name_is_among(before, "or")))
+		while (i < name.count && !name_is_among(name.at[i], "and"))
+			part.at[part.count++] = name.at[i++];
+		own = effect_of_part(&part);
+		if (effect == EFFECTS || own == EFFECT_WRITE)
 			effect = own;
 	}
-	if (effect != EFFECTS)
-		return effect;
-	return words_end_in(final_command_words, &name) ? EFFECT_COMMAND : EFFECT_WRITE;
+	return effect;
 }

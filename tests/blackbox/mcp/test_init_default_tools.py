@@ -14,12 +14,15 @@ GROUPS = {
     'may write': ['pay_invoice', 'deploy_site', 'forward_email', 'issue_write', 'charge_card', 'refund_payment',
                   'transfer_funds', 'place_order', 'request_planning', 'schedule_email', 'run_payroll', 'open_ticket',
                   'execute_trade', 'task_list_create', 'create_check_run', 'add_list_item', 'find_and_send',
-                  'sendMail', 'move_funds', '请求付款'],
-    'overwrite': ['create_or_update_file', 'write_file', 'issue__edit', 'setStatus', 'mark_task_done'],
+                  'sendMail', 'move_funds', '请求付款', 'complete_checkout', 'complete_purchase', 'check_out',
+                  'verify_and_charge', 'check_balance_and_transfer', 'cancel_and_refund', 'list_add_member',
+                  'help_scout_create_conversation', 'terminal_create_checkout'],
+    'overwrite': ['create_or_update_file', 'write_file', 'issue__edit', 'setStatus', 'mark_task_done',
+                  'update_or_create_file'],
     'delete': ['delete_post', 'comment_remove', 'cancel_order'],
     'run a command': ['run_tests', 'execute_sql', 'run_command', 'exec', 'container_run'],
     'navigate': ['browser_type', 'navigate', 'open_url'],
-    'read': ['get_post', 'order_list', 'pull_request_read', 'list_create_options']}
+    'read': ['get_post', 'order_list', 'pull_request_read', 'get_create_options', 'get_checkout', 'search_and_fetch']}
 
 
 def press_enter(user: User, *tools: object) -> tuple[set[str], str]:
