@@ -87,6 +87,8 @@ struct store_request_row {
 	enum operation_state state;
 	bool is_held;
 	bool is_refused; /* see attempt_is_refused() */
+	bool is_resent;	 /* with `run`: a client outside the run sent it later, and may have made it
+			  */
 };
 
 /* STORE_REQUESTS. Rows come newest operation first. More may follow a full page. */

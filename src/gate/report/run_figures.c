@@ -27,7 +27,7 @@ void run_figures_count(struct run_figures *figures, const struct store_requests 
 					       !outcome_is_replay(row->outcome))))
 			continue;
 		is_counted = true;
-		figures->made += row->state == STATE_COMPLETED || is_job;
+		figures->made += (row->state == STATE_COMPLETED || is_job) && !row->is_resent;
 		figures->failed += row->state == STATE_FAILED || row->state == STATE_CANCELLED;
 		figures->unapproved += row->state == STATE_AWAITING_APPROVAL;
 		figures->unsent += row->state == STATE_QUEUED;

@@ -70,8 +70,12 @@ static const char lease_notices_sql[] =
 #define OF_RUN \
 	" AND run = $4 AND run <> '' AND (task = $6 OR $6 = '') AND" \
 	" ((SELECT account FROM counterfoil.operation WHERE op = t.op LIMIT 1) = $5 OR $5 = '')"
-#define REQUESTS(filter) \
-	"SELECT a.op, random, n, at_ms, outcome, state, sends, note_code FROM (" \
+/* The outcomes are OUTCOME_CREATED and OUTCOME_UNKNOWN. */
+#define IS_RESENT \
+	"(SELECT count(*) FROM (SELECT FROM counterfoil.attempt l WHERE l.op = a.op AND l.n > a.n" \
+	" AND l.sends = 1 AND l.outcome IN (1, 11) AND l.run <> $4 AND l.actor = 0 LIMIT 1) l)"
+#define REQUESTS(is_resent, filter) \
+	"SELECT a.op, random, n, at_ms, outcome, state, sends, note_code, " is_resent " FROM (" \
 	ATTEMPTS("operation", "1", "0 AS note_code", " AND state <> 3" filter) " UNION ALL " \
 	ATTEMPTS("operation", "1", "0", " AND state = 3" filter) " UNION ALL " \
 	ATTEMPTS("attempt", "n", "note_code", filter) ") a," \
@@ -416,11 +420,12 @@ static int survey_unknown(struct pg_ledger *pg, struct store_survey *survey)
 static int list_requests(struct pg_connection *db, struct store_requests *requests)
 {
 	int64_t after = id_op(&requests->after.id);
-	int r = 0, count = pg_query(db, requests->run.len ? REQUESTS(OF_RUN) : REQUESTS(""),
-				    PG_VALUES(PG_NUM(after ? after : INT64_MAX),
-					      PG(requests->after.number),
-					      PG_NUM(STORE_REQUESTS_MAX), PG(requests->run),
-					      PG(requests->account), PG(requests->task)));
+	int r = 0,
+	    count = pg_query(
+		    db, requests->run.len ? REQUESTS(IS_RESENT, OF_RUN) : REQUESTS("0::bigint", ""),
+		    PG_VALUES(PG_NUM(after ? after : INT64_MAX), PG(requests->after.number),
+			      PG_NUM(STORE_REQUESTS_MAX), PG(requests->run), PG(requests->account),
+			      PG(requests->task)));
 
 	for (int i = 0; r == 0 && i < count; i++) {
 		struct store_request_row *row = &requests->rows[requests->count++];
@@ -429,7 +434,7 @@ static int list_requests(struct pg_connection *db, struct store_requests *reques
 		r = pg_read(db->rows, i, NULL,
 			    PG_VALUES(PG_ID(row->id), PG(row->number), PG(row->at_ms),
 				      PG(attempt.outcome), PG(row->state), PG(attempt.sends),
-				      PG(attempt.note_code)));
+				      PG(attempt.note_code), PG(row->is_resent)));
 		row->outcome = attempt.outcome;
 		row->is_held = attempt_is_held(&attempt);
 		row->is_refused = attempt_is_refused(&attempt);

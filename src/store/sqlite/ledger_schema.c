@@ -240,9 +240,13 @@ enum { MIGRATIONS = sizeof(migrations) / sizeof(migrations[0]) };
 #define NOTE_CODE "coalesce((SELECT note_code FROM attempt_fact WHERE op = a.op AND n = a.n), 0)"
 
 /* Clients' attempts (ACTOR_CALLER); of operation ?3, only those before number ?4. */
-#define REQUESTS(filter)                                                                           \
+/* The outcomes are OUTCOME_CREATED and OUTCOME_UNKNOWN. */
+#define IS_RESENT                                                                                  \
+	"EXISTS (SELECT 1 FROM attempt l WHERE l.op = a.op AND l.n > a.n AND l.sends"              \
+	" AND l.outcome IN (1, 11) AND l.run <> a.run AND substr(l.remark, 1, 1) IN ('', '0'))"
+#define REQUESTS(is_resent, filter)                                                                \
 	"SELECT o.op, o.random, a.n, a.at_ms, iif(a.n = 1 AND o.first_created, 1, a.outcome),"     \
-	" o.state, a.sends, " NOTE_CODE " " OF_ATTEMPTS filter                                     \
+	" o.state, a.sends, " NOTE_CODE ", " is_resent " " OF_ATTEMPTS filter                      \
 	" AND (a.op <> ?3 OR a.n < ?4) AND substr(a.remark, 1, 1) IN ('', '0')"                    \
 	" ORDER BY a.op DESC, a.n DESC"
 
@@ -394,9 +398,9 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 	[SQL_LIST_RUN] = "SELECT " CANDIDATE OF_ATTEMPTS " AND a.run = ?3 ORDER BY a.op DESC",
 	[SQL_LIST_REFERENCE] = WITH_REFERENCE " ORDER BY op DESC",
 	[SQL_LIST_TERM] = "SELECT op FROM term WHERE " IN_RANGE " AND hash = ?3 ORDER BY op DESC",
-	[SQL_REQUESTS] = REQUESTS(""),
-	[SQL_REQUESTS_OF_RUN] =
-		REQUESTS(" AND a.run = ?5 AND ?6 IN ('', o.account) AND ?7 IN ('', a.task)"),
+	[SQL_REQUESTS] = REQUESTS("0", ""),
+	[SQL_REQUESTS_OF_RUN] = REQUESTS(
+		IS_RESENT, " AND a.run = ?5 AND ?6 IN ('', o.account) AND ?7 IN ('', a.task)"),
 	[SQL_TERM_PUT] = PUT_TERMS(ONE),
 	[SQL_TERMS_PUT] = PUT_TERMS(EIGHT),
 	[SQL_ATTEMPT_OF] =

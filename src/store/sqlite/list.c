@@ -473,7 +473,7 @@ static int list_requests(struct ledger *ledger, struct store_requests *requests)
 		r = sql_read(list, NULL,
 			     CELLS(COL(row->id), COL(row->number), COL(row->at_ms),
 				   COL(attempt.outcome), COL(row->state), COL(attempt.sends),
-				   COL(attempt.note_code)));
+				   COL(attempt.note_code), COL(row->is_resent)));
 		row->outcome = attempt.outcome;
 		row->is_held = attempt_is_held(&attempt);
 		row->is_refused = attempt_is_refused(&attempt);

@@ -65,6 +65,21 @@ def test_resolved_write_needs_no_attention(runs: Runs, plain: Upstream, verdict:
     assert (runs.now()['summary'], runs.now()['attention']) == (summary, None)
 
 
+@pytest.mark.every_case
+@pytest.mark.parametrize('verdict, made', [('did-not', [0, 1, 0]), ('happened', [1, 0, 0])])
+def test_write_counts_as_made_only_in_the_run_that_made_it(runs: Runs, plain: Upstream, verdict: str,
+                                                           made: list[int]) -> None:
+    plain.plan('/pay', said({}, 502, works=verdict == 'happened'))
+    runs.make('/pay', 'a')
+    resolve(runs.gate, runs.now()['writes'][0]['operation'], verdict)
+    ids = [runs.id]
+    for _ in range(2):
+        runs.make('/pay', 'a')
+        ids.append(runs.id)
+    counts = {run['id']: run['counts']['made'] for run in Person(runs.gate).ask('/api/runs').json()['runs']}
+    assert [counts[id] for id in ids] == made and plain.effects('/pay') == 1
+
+
 def test_approved_write_needs_attention_only_while_it_is_unknown(runs: Runs, plain: Upstream) -> None:
     assert runs.make('/ask', 'a', 'a', 'b') == '3 writes, 2 awaiting approval; 0 made'
     first, _, second = (write['operation'] for write in runs.now()['writes'])
