@@ -210,13 +210,14 @@ static void write_servers(const struct draft *draft)
 	}
 }
 
-/* The first of init's own guesses that shows the writes; or NULL. */
+/* The first of init's own guesses that shows the writes and seems to hide none; or NULL. */
 static const char *guess_search(struct draft *draft, const struct entry *entry,
-				const struct searched_writes *writes, struct str *out_lines)
+				const struct searched_writes *writes, struct str *out_lines,
+				struct str *out_filtered)
 {
-	struct init_search search = {.is_guess = true, .marker = writes->write->rule.search.marker};
+	struct str marker = writes->write->rule.search.marker;
 	enum search_kind kind =
-		search.marker.len || writes->write->rule.confirms ? SEARCH_SCAN : SEARCH_BY_KEY;
+		marker.len || writes->write->rule.confirms ? SEARCH_SCAN : SEARCH_BY_KEY;
 	struct str line,
 		lists = init_lists_guess(writes, snippet_path(&entry->snippet, &line), draft->mem);
 
@@ -225,9 +226,16 @@ static const char *guess_search(struct draft *draft, const struct entry *entry,
 		      stderr);
 	draft->has_guessed |= lists.len > 0;
 	while (lists.len && str_split(&lists, '\n', &line)) {
+		struct init_search search = {.is_guess = true, .marker = marker};
+		struct str plain = str_from_index(line, str_find(line, '\t') + 1);
+
+		line = str_cut(line, str_find(line, '\t'));
 		if (!search_read(line, kind, draft->mem, &search.settings) &&
+		    !(plain.len && search_read(plain, kind, draft->mem, &search.plain)) &&
 		    init_search_run(&search, writes, draft->mem, out_lines))
 			return arena_str(draft->mem, line).at;
+		if (search.may_filter && !out_filtered->len)
+			*out_filtered = line;
 	}
 	return NULL;
 }
@@ -250,10 +258,11 @@ static enum search_proof find_search(struct draft *draft, const struct entry *en
 					       write,
 					       may_ask};
 	enum search_proof proof = SEARCH_PROVED_NOTHING;
+	struct str filtered = {0};
 
 	rule->file = writes.file_name;
 	if (can_search && !rule->search.settings.len)
-		write->list = guess_search(draft, entry, &writes, out_lines);
+		write->list = guess_search(draft, entry, &writes, out_lines, &filtered);
 	do {
 		if (rule->search.settings.len && writes.count)
 			proof = init_search_run(&rule->search, &writes, draft->mem, out_lines);
@@ -263,6 +272,11 @@ static enum search_proof find_search(struct draft *draft, const struct entry *en
 			write->list ? "%s is listed, but only your own search can prove it absent"
 				    : "found no list that shows %s",
 			write->route.at);
+		if (filtered.len)
+			fprintf(stderr,
+				"  This one shows it, but its filter may hide other writes:\n    "
+				"%.*s\n",
+				STR_ARG(filtered));
 		rule->search = (struct init_search){.marker = rule->search.marker};
 	} while (init_rule_ask(rule, INIT_SEARCH, draft->mem));
 	write->list = proof ? NULL : write->list;

@@ -99,15 +99,30 @@ static struct str generalise(const struct guess *it, struct str path)
 	return out;
 }
 
-static void add(struct guess *it, struct str path, struct str query)
+static struct str get(struct guess *it, struct str path, struct str query)
 {
-	struct str line = arena_printf(it->mem, "GET %.*s%s%.*s\n", STR_ARG(path),
-				       query.len ? "?" : "", STR_ARG(query));
+	return arena_printf(it->mem, "GET %.*s%s%.*s", STR_ARG(path), query.len ? "?" : "",
+			    STR_ARG(query));
+}
+
+static void add_with(struct guess *it, struct str path, struct str query, struct str options)
+{
+	struct str line = get(it, path, query);
+
+	if (options.len)
+		line = arena_join(it->mem, get(it, path, arena_join(it->mem, query, "&", options)),
+				  "\t", line);
+	line = arena_printf(it->mem, "%.*s\n", STR_ARG(line));
 
 	if (str_starts_with(path, STR("/")) &&
 	    (!it->parent.len || str_contains(line, it->parent)) && !str_contains(it->lines, line) &&
 	    it->count++ < LISTS_MAX)
 		it->lines = arena_join(it->mem, it->lines, "", line);
+}
+
+static void add(struct guess *it, struct str path, struct str query)
+{
+	add_with(it, path, query, STR(""));
 }
 
 /* As `include=notes` is. A filter has a value of the write, or an ID or date of its own. */
@@ -150,8 +165,8 @@ static void add_read(struct guess *it, const struct traced_request *read, bool o
 		return;
 	add(it, path, STR(""));
 	for (query = options; query_pair_next(&query, &pair);)
-		add(it, path, arena_join(it->mem, kept, "&", pair.text));
-	add(it, path, arena_join(it->mem, kept, "&", options));
+		add_with(it, path, kept, pair.text);
+	add_with(it, path, kept, options);
 }
 
 static void add_reads(struct guess *it, const struct trace *trace, bool only_scoped)

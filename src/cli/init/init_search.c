@@ -658,14 +658,52 @@ static bool keep_marked(struct attempt *it, struct searched_writes *writes)
 	return true;
 }
 
+/* Whether `full` differs from `plain` only by more members in its objects. */
+static bool extends(const struct json_value *full, const struct json_value *plain)
+{
+	struct json_member child;
+
+	if (!full || !plain || full->type != plain->type || full->type < JSON_ARRAY)
+		return search_is_equal(full, plain);
+	for (size_t i = 0; (child = search_child(plain, i)).value; i++) {
+		if (!extends(full->type == JSON_ARRAY ? search_child(full, i).value
+						      : json_member(full, child.name),
+			     child.value))
+			return false;
+	}
+	return full->type == JSON_OBJECT || full->array.count == plain->array.count;
+}
+
+/* `include=notes` only adds to a response. `channel=general` would hide a write to another one. */
+static bool options_only_add(struct attempt *it)
+{
+	const struct json_value *full = ask_written(it, 0), *plain = NULL;
+	struct str settings = it->search->settings;
+	bool adds;
+
+	it->search->settings = it->search->plain;
+	if (attempt_propose(it))
+		plain = ask_written(it, 0);
+	adds = it->runner.ask.status == 200 && search_child(plain, 0).value && extends(full, plain);
+	it->search->settings = settings;
+	return attempt_propose(it) && adds;
+}
+
 static enum search_proof prove(struct attempt *it, struct searched_writes *writes)
 {
+	bool may_filter;
+
 	if (!writes->count)
 		give_up(it, "the API accepted none of its writes");
 	else if (attempt_load(it) && it->action->probe.get.len)
 		give_up(it, "its profile already has one");
-	if (it->why.len || (it->search->marker.len && !keep_marked(it, writes)) || !prepare(it) ||
-	    (!is_unmarked(it) && !search_unused(it)) || !search_pages(it) || !prove_found(it))
+	if (it->why.len || (it->search->marker.len && !keep_marked(it, writes)) || !prepare(it))
+		return SEARCH_PROVED_NOTHING;
+	may_filter = is_unmarked(it) && it->search->plain.len && !options_only_add(it);
+	if ((!is_unmarked(it) && !search_unused(it)) || !search_pages(it) || !prove_found(it))
+		return SEARCH_PROVED_NOTHING;
+	it->search->may_filter = may_filter;
+	if (may_filter)
 		return SEARCH_PROVED_NOTHING;
 	if (is_unmarked(it) && !it->paging.len)
 		init_note(writes->write, "only one page of the list is read", STR(""));
@@ -703,9 +741,8 @@ static void report(struct attempt *it, enum search_proof proof, struct arena *me
 	}
 }
 
-enum search_proof init_search_run(const struct init_search *search,
-				  const struct searched_writes *writes, struct arena *mem,
-				  struct str *out_lines)
+enum search_proof init_search_run(struct init_search *search, const struct searched_writes *writes,
+				  struct arena *mem, struct str *out_lines)
 {
 	struct init_search own = *search;
 	struct searched_writes sampled = *writes;
@@ -728,6 +765,7 @@ enum search_proof init_search_run(const struct init_search *search,
 		state_limits(&it);
 	if (proof)
 		*out_lines = arena_str(mem, it.lines);
+	search->may_filter = own.may_filter;
 	search_runner_close(&it.runner);
 	arena_fini(&it.mem);
 	return proof;

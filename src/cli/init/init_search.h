@@ -14,6 +14,8 @@ struct init_search {
 	bool is_command;
 	bool is_guess;	   /* init's own, so it proves no absence, and fails without a message */
 	struct str marker; /* the pointer to its field, which makes the search a scan; or empty */
+	struct str plain;  /* of a guess with literal options: `settings` without them */
+	bool may_filter;   /* a result: it shows the writes, but those options may hide others */
 };
 
 enum search_proof { SEARCH_PROVED_NOTHING, SEARCH_PROVED_FOUND, SEARCH_PROVED_BOTH };
@@ -35,13 +37,13 @@ struct searched_writes {
  * continue the action with `probe` and what that needs; they live in `mem`, and are left if
  * nothing was proved. It may be called again with another search.
  */
-[[nodiscard]] enum search_proof init_search_run(const struct init_search *search,
+[[nodiscard]] enum search_proof init_search_run(struct init_search *search,
 						const struct searched_writes *writes,
 						struct arena *mem, struct str *out_lines);
 
 /*
  * init_lists.c: the GET requests that may list a write, best first, one a line. `route` is its path
- * as the file declares it.
+ * as the file declares it. One with literal options is followed by a tab and itself without them.
  */
 struct str init_lists_guess(const struct searched_writes *writes, struct str route,
 			    struct arena *mem);

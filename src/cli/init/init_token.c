@@ -170,6 +170,25 @@ bool init_token_signs_in(const struct init_writes *all, const struct traced_requ
 	return false;
 }
 
+/* Each value of a credential is another caller, whose retry would be sent as a new write. */
+static bool varies(const struct init_writes *all, struct str name)
+{
+	for (size_t i = 0; i < all->count; i++) {
+		const struct traced_request *write = all->writes[i].request;
+		struct str value = http_line_value(write->headers, name);
+
+		for (size_t j = 0; value.len && j < trace_count(all->trace); j++) {
+			const struct traced_request *other = &all->trace->events[j].request;
+			struct str sent = http_line_value(other->headers, name);
+
+			if (sent.len && str_equal(other->host, write->host) &&
+			    !str_equal(sent, value))
+				return true;
+		}
+	}
+	return false;
+}
+
 void init_token_write_headers(const struct init_writes *all, struct arena *mem, struct buf *out)
 {
 	struct sent_values values;
@@ -183,7 +202,8 @@ void init_token_write_headers(const struct init_writes *all, struct arena *mem, 
 			struct str line = arena_printf(mem, "    - %.*s\n", STR_ARG(it->name.text));
 
 			if (is_own_header(it->name) && !write->request->profile.len &&
-			    (write->rule.confirms || all->is_same_user) &&
+			    (all->is_same_user ||
+			     (write->rule.confirms && !varies(all, it->name.text))) &&
 			    !text_contains_nocase(names, line))
 				names = arena_join(mem, names, "", line);
 		}

@@ -5,6 +5,7 @@ import re
 import shlex
 import time
 import urllib.parse
+import uuid
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from subprocess import CompletedProcess
@@ -278,6 +279,35 @@ def test_list_that_could_hide_a_write_is_not_kept(user: User, listed: Any, path:
     init(user, (read and call(f'GET {read}')) + note() + note(text='Canary too'))
     assert action(user)['unique'] == FOR_MODEL and 'probe' not in action(user)
     assert action(user)['response'] == {'reference': '/note/id'}
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('plain', [None, {'notes': []}, {'ok': False}, {}], ids=['400', 'empty', 'error', 'nothing'])
+def test_list_with_a_literal_filter_is_only_offered(user: User, plain: object) -> None:
+    """The agent reads by a name and writes by an ID, so the filter hides a write to another board."""
+    def by_name(items: list[Item], query: Query) -> object:
+        return {'notes': [item for item in items if item['board'] == 'canary-1']} if 'name' in query else plain
+
+    tracker = serve(user, Tracker(listed=by_name))
+    ran = typed(user, ['y', '', '', ''], script=call('GET /notes?name=general') + note())
+    assert 'probe' not in action(user)
+    assert re.search(r'GET /notes\?name=general\s+Which request lists it', ran.stderr)
+    tracker.faults.append('after')
+    assert (statuses(user, 2 * note(text='Lost', board='canary-2')), tracker.count('Lost')) == ([502, 422], 1)
+
+
+def test_header_that_changes_with_each_request_names_no_caller(user: User) -> None:
+    def twice(text: str) -> str:
+        return ''.join(f'{note(text=text).strip()} -H "X-Request-Token: {uuid.uuid4().hex}"\n' for _ in range(2))
+
+    tracker = serve(user, Tracker())
+    init(user, twice('Canary'))
+    assert written(user)['accounts'] == {'credential_headers': ['X-Tracker-Api-Key']}
+    tracker.faults.append('after')
+    assert (statuses(user, twice('Lost')), tracker.count('Lost')) == ([502, 422], 1)
+    user.file.unlink()
+    user.init('--protect', 'POST /notes confirm', '--same-user', script=twice('Canary'))
+    assert written(user)['accounts'] == {'credential_headers': ['X-Tracker-Api-Key', 'X-Request-Token']}
 
 
 def test_get_that_could_be_the_write_is_not_sent(user: User) -> None:
