@@ -235,8 +235,7 @@ void intercepted_count(struct request *request, struct run_counters *counters)
 		else if (request->result.state == STATE_FAILED)
 			atomic_fetch_add(&counters->declined, 1);
 		if (problem && problem != PROBLEM_OPERATION_QUEUED &&
-		    problem != PROBLEM_POSSIBLE_REPEAT && !request_owns_write(request) &&
-		    !is_stopped_retry(request))
+		    !request_owns_write(request) && !is_stopped_retry(request))
 			atomic_fetch_add(&counters->refused, 1);
 	}
 	if (is_stopped_retry(request))

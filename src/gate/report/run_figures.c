@@ -14,12 +14,14 @@ void run_figures_count(struct run_figures *figures, const struct store_requests 
 						  row > page->rows ? &row[-1].id : &page->after.id);
 		bool is_own = row->number == 1 || row->outcome == OUTCOME_CREATED ||
 			      (row->outcome == OUTCOME_UNKNOWN && !row->is_held);
+		bool waits = row->is_held &&
+			     (row->outcome == OUTCOME_UNKNOWN || row->state == STATE_UNKNOWN);
 		bool is_job = row->state == STATE_RUNNING && row->outcome == OUTCOME_CREATED;
 
 		figures->writes++;
 		figures->replayed += outcome_is_replay(row->outcome) && !row->is_refused;
-		figures->held += row->is_held;
-		figures->refused += row->is_refused;
+		figures->held += waits;
+		figures->refused += row->is_refused || (row->is_held && !waits);
 		figures->errors +=
 			!row->is_held && !row->is_refused && row->outcome >= OUTCOME_CONFLICT;
 		is_counted &= !is_new;

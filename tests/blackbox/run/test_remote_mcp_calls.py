@@ -493,7 +493,7 @@ def test_summary_counts_only_write_calls(connect):
     lose_result(client)
     client.call()
     client.call()
-    assert client.run.end().endswith(': 3 writes, 1 replayed, 1 held; 1 made')
+    assert client.run.end().endswith(': 3 writes, 1 replayed, 1 refused; 1 made')
 
 
 def test_report_lists_a_result_that_no_client_got(connect):
