@@ -70,8 +70,8 @@ enum store_kind {
 
 	STORE_ERASE_OPERATION, /* see store_erasure */
 
-	STORE_CONFIRM_NOTE,	   /* see store_confirm_note */
-	STORE_CLIENT_LEFT, /* before it had the result of operation.id, which has `confirm` */
+	STORE_CONFIRM_NOTE, /* see store_confirm_note */
+	STORE_CLIENT_LEFT,  /* before it had the result of operation.id, which has `confirm` */
 
 	STORE_ACKNOWLEDGE,   /* end the restore hold; see `administration`. STORE_ABSENT: none */
 	STORE_SNAPSHOT,	     /* SQLite only; see sqlite/snapshot.h. STORE_LOST: it has failed */

@@ -113,7 +113,8 @@ def test_terminal_asks_for_every_option(user):
     (user.home / 'find.sh').write_text('''n=$(sed -n 's/.*"INV-\\([12]\\)".*/\\1/p')
         [ $n ] && echo '{"found": true, "response": {"id": '$n', "data": {"made": true}}}' || echo '{"found": false}'
         ''')
-    ran = typed(user, ['', 'no', '', 'repeat', 'Once', '', 'invioce', 'invoice for 9d', 'invoice', 'memo', 'ask', '', 'y', 'find it',
+    ran = typed(user, ['', 'no', '', 'repeat', 'Once', '', 'invioce', 'invoice for 9d', 'invoice',
+                       'memo', 'ask', '', 'y', 'find it',
                        'command:false', 'command:sh find.sh'])
     file = written(user)
     assert ran.returncode == 0 and file['version'] == 2 and file['upstreams']['default']['same_user']

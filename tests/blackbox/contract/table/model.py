@@ -3,11 +3,7 @@ import datetime
 import time
 import uuid
 
-import pytest
-
-from harness.clock import RealClock
-
-from .entrances import ENTRANCES, Sender
+from .entrances import Sender
 from .job import Job
 
 CONFIRM = {'per': 'content', 'confirm': True, 'hold': '0s'}
@@ -38,22 +34,3 @@ class Model(Job):
     @staticmethod
     def time(text):
         return datetime.datetime.fromisoformat(text).timestamp()
-
-
-@pytest.fixture(scope='module', params=list(ENTRANCES))
-def entrance(request, tmp_path_factory):
-    name = request.param
-    hosts = {'chat': {'unique': CONFIRM, 'upstream': 'other'}} if 'hosts' in ENTRANCES[name].features else {}
-    started = ENTRANCES[name](tmp_path_factory.mktemp(name), RealClock(), ACTIONS | hosts,
-                                    tokens={'max_wait': '2s'}, mcp={'wait': '3s'})
-    try:
-        started.start()
-        yield started
-    finally:
-        started.stop()
-
-
-@pytest.fixture
-def model(entrance):
-    yield Model(entrance)
-    entrance.end_clients()

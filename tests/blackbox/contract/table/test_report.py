@@ -67,7 +67,8 @@ def test_undeclared_repeat(start, kind):
     job.gets(500, name='chat', body={'to': 'ann', 'text': 'Hi'})
     job.is_sent(name='chat', body={'text': 'Hi', 'to': 'ann'})
     summary, report = end(job)
-    assert summary == '5 writes' and 'cannot be protected' not in report and '/note:' not in report
+    assert summary == ('5 writes, 1 unknown; 4 made' if kind == 'gateway' else '5 writes')
+    assert 'cannot be protected' not in report and '/note:' not in report
     assert re.search(r'/chat: possible duplicate: sent again unchanged.*per: content.*by: \[FIELD\].*`for: 10m`',
                      report), report
     follow_advice(job, report)

@@ -7,7 +7,6 @@ import pytest
 from harness.waiting import eventually
 
 from .bank import LOST
-from .model import entrance, model  # noqa: F401
 from .rules import RENEWED
 
 

@@ -4,7 +4,6 @@ import re
 import pytest
 
 from .bank import LOST
-from .model import entrance, model  # noqa: F401
 from .rules import RENEWED
 
 
