@@ -52,7 +52,7 @@ class Api(Tracker):
     def refusal(self) -> str:
         writes, response = self.writes, self.post()
         assert (response.status, response.slug, self.writes) == (422, 'possible-repeat', writes)
-        return str(response.json()['detail'])
+        return str(response.json()['message'])
 
 
 Start = Callable[..., Api]

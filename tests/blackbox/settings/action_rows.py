@@ -96,6 +96,7 @@ action('unique.per', 'content', {'unique.by': lambda site: ['invoice'] if site.i
        gives='sent')
 action('unique.without', ['id'], {'route': 'POST /pay/{id}'}, pay('POST /pay/1'), pay('POST /pay/2'), gives='replayed')
 action('unique.hold', '0s', {'unique': {'per': 'content'}}, lose(), pay(), gives='sent')
+action('unique.confirm', True, {'unique': {'per': 'content'}}, pay(), pay(), gives='possible-repeat')
 action('may_differ', ['memo'], {}, pay(), pay(memo=1), gives='replayed')
 action('downstream_key.from', 'gateway', {'downstream_key': {'header': 'Idempotency-Key'}}, pay(key='own-key'),
        sent('Idempotency-Key: own-key'), gives=False)

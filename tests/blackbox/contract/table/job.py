@@ -39,9 +39,13 @@ class Job:
                 if value is not ABSENT}
         return self.entrance.begin(sender, Write(**{'name': self.name, 'body': body, **write}))
 
-    def request(self, writes, **options):
+    def request(self, writes, reads_lists=False, **options):
+        """A call that gets only a list of earlier writes is repeated. test_restart and test_reworded test those."""
         before = self.writes()
         response = self.begin(**options)()
+        if response.problem == 'possible-repeat' and not response.operation and not reads_lists:
+            assert self.writes() == before, response
+            response = self.begin(**options)()
         assert self.writes() - before == writes, response
         return response
 
@@ -66,7 +70,7 @@ class Job:
 
     def is_refused(self, problem, *words, **options):
         """The message has these words in this order. None stands for any problem."""
-        response = self.request(0, **options)
+        response = self.request(0, reads_lists=problem == 'possible-repeat', **options)
         assert response.is_error and response.problem and problem in (None, response.problem), response
         if response.http and problem:
             assert response.http.status == STATUSES[problem], response

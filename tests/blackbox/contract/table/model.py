@@ -16,6 +16,9 @@ class Model(Job):
         super().__init__(entrance, 'issue', f'job-{uuid.uuid4().hex}')
         self.is_http = 'http' in entrance.features
 
+    def request(self, writes, reads_lists=True, **options):
+        return super().request(writes, True, **options)
+
     def sender(self, **options):
         return Sender(**{'task': self.task, **options})
 

@@ -98,7 +98,7 @@ def content_with_a_stored_idempotency_key_is_a_retry(job):
     job.is_another_callers(first, key=key, token=RENEWED)
 
 
-@row(file='moved_clock', unique=FOR_A_WHILE)
+@row(file='moved_clock', unique=FOR_A_WHILE | {'confirm': False})
 def content_with_for_is_replayed_and_held_that_long(job):
     _, body = succeeds_without_a_client(job, amount=51)
     job.is_replayed(job.is_sent())
