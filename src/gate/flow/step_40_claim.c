@@ -312,6 +312,7 @@ enum step step_claim_start(struct request *request)
 			request_is_acknowledged(request) && !step_wait_is_wished(request),
 		.claim.is_correction = request->correction.note.len > 0,
 		.claim.doubts_clock = !request->generation->hold->project &&
+				      !request->input.sender.directory && /* a wrapper */
 				      !request->worker->gate->overrides.is_background,
 		.claim.replaces = request->replaces,
 		.claim.former_token = inbox_former_id(request),

@@ -1,6 +1,5 @@
 """`counterfoil init` passes its command's requests on unchanged, and writes no file that the run does not support."""
 import json
-import re
 import subprocess
 
 import pytest

@@ -14,7 +14,7 @@ def confirming(request, tmp_path_factory):
     name = request.param
     hosts = {'chat': {'unique': CONFIRM, 'upstream': 'other'}} if 'hosts' in ENTRANCES[name].features else {}
     started = ENTRANCES[name](tmp_path_factory.mktemp(name), RealClock(), ACTIONS | hosts,
-                                    tokens={'max_wait': '2s'}, mcp={'wait': '3s'})
+                              tokens={'max_wait': '2s'}, mcp={'wait': '3s'})
     try:
         started.start()
         yield started
