@@ -106,6 +106,8 @@ static void send_question(const struct mcp_call *write, struct mcp_call *client)
 {
 	client->editor.has_failed |= write->editor.has_failed;
 	client->was_asked |= mcp_call_respond(client, "result", write->question);
+	/* That client has not left: the call with its input takes over the wait for the result. */
+	client->request->is_watched &= !client->was_asked;
 	flow_gone(client->request);
 }
 

@@ -2,6 +2,7 @@
 #include "mcp/tools/tools.h"
 
 #include "core/path_mask.h"
+#include "gate/flow/confirm/confirm.h"
 #include "gate/view/summary.h"
 #include "mcp/session/intercepted.h"
 #include "mcp/session/named.h"
@@ -111,6 +112,8 @@ static void answer(struct request *request)
 	if (call->http && request->role == AS_SUBMITTER && request->is_dispatched &&
 	    request->result.state != STATE_QUEUED)
 		call->http->relayed.status = 0;
+	if (call->has_continued && request->result.outcome == OUTCOME_RUNNING)
+		confirm_note_left(request);
 	complete_result(call);
 	mcp_report_declared(call);
 	call->delivery = send_result(call) || call->was_asked ? DELIVERY_DONE : DELIVERY_FAILED;

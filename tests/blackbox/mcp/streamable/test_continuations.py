@@ -113,3 +113,11 @@ def test_state_of_another_write_gives_that_write_no_input(site, server, argument
     other = site.client(server).request('tools/call', **answer(question, **arguments)).result()
     assert other['resultType'] == 'input_required' and operation(other)['id'] != operation(question)['id']
     assert states_received(site) == [None, None] and not site.received('inputResponses')
+
+
+def test_a_write_whose_last_round_outlasts_the_wait_is_shown_to_a_different_call(site):
+    client = site.start(mcp={'wait': '1s'}).client()
+    question = client.call(rounds=1, hold=1)
+    assert outcome(client.request('tools/call', **answer(question, rounds=1, hold=1)).result()) == 'running'
+    site.release()
+    assert [outcome(client.call(n=2)) for _ in range(2)] == ['possible-repeat', 'created']
