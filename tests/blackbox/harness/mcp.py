@@ -18,6 +18,7 @@ from harness.waiting import WAIT_SECONDS, eventually
 
 SERVER = pathlib.Path(__file__).with_name('mcp_server.py')
 PER_CONTENT = {'unique': {'per': 'content'}}
+NO_CONFIRM = {'unique': {'per': 'content', 'confirm': False}}  # a call may follow another that was left running
 
 
 def is_alive(pid):

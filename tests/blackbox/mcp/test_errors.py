@@ -7,7 +7,7 @@ import signal
 
 import pytest
 
-from harness.mcp import operation, outcome, text
+from harness.mcp import NO_CONFIRM, operation, outcome, text
 from harness.waiting import eventually
 
 ENCODED = base64.b64encode(random.Random(1).randbytes(70_000)).decode()
@@ -62,7 +62,7 @@ def test_a_held_repeat_quotes_briefly(host, client, result, quoted):
 
 def test_a_write_behind_a_stalled_server_is_withdrawn_at_its_timeout(host, clock):
     host.use(clock)
-    client = host.wrap(mcp={'timeout': '300ms'})
+    client = host.wrap(action=NO_CONFIRM, mcp={'timeout': '300ms'})
     with clock.paused():
         client.call('look')
         pid = client.request('ping')['pids'][0]

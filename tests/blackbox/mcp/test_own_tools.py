@@ -163,7 +163,8 @@ def test_reads_pass_and_each_upstream_has_its_own_writes(client, upstream, path)
 
 def test_failed_unknown_and_oversized_responses(client, upstream, path):
     upstream.plan(path, answer(400), drop(), *[answer(200, body=b'x' * 100000)] * 2)
-    failed, lost, retry, large = (request(client, path, body=n) for n in (1, 2, 2, 3))
+    failed, lost, retry, other, large = (request(client, path, body=n) for n in (1, 2, 2, 3, 3))
+    assert outcome(other) == 'possible-repeat'  # it may be the lost write in other words
     assert failed['isError'] and failed['structuredContent']['status'] == 400
     assert outcome(lost) == outcome(retry) == 'unknown' and 'op resolve' in text(retry)
     assert (operation(large)['state'], operation(large)['problem']) == ('completed', 'response-not-retained')

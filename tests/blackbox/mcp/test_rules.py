@@ -3,7 +3,7 @@ import json
 
 import pytest
 
-from harness.mcp import PER_CONTENT, operation, outcome, text, time_out
+from harness.mcp import NO_CONFIRM, PER_CONTENT, operation, outcome, text, time_out
 from harness.people import Person
 from harness.rules import op_json
 from harness.waiting import eventually
@@ -86,7 +86,7 @@ def test_resolved_error_is_not_replayed_as_the_result(host, mail):
 
 
 def test_lock_refuses_a_second_write(host, mail):
-    client = mail(lock={'on': ['ref']})
+    client = mail(lock={'on': ['ref']}, **NO_CONFIRM)
     holder = client.call(meta=NO_WAIT, ref='a', hold=1)
     locked = client.call(ref='a')
     assert outcome(locked) == 'locked' and operation(holder)['id'] in text(locked)
@@ -94,13 +94,13 @@ def test_lock_refuses_a_second_write(host, mail):
 
 
 def test_calls_that_omit_a_locked_field_share_a_lock(mail):
-    client = mail(fields={'to': {'type': 'string'}}, lock={'on': ['to']})
+    client = mail(fields={'to': {'type': 'string'}}, lock={'on': ['to']}, **NO_CONFIRM)
     client.call(meta=NO_WAIT, hold=1)
     assert (outcome(client.call(n=1)), outcome(client.call(to='ann'))) == ('locked', 'created')
 
 
 def test_lock_queues_writes_in_order(host, mail):
-    client = mail(lock={'on': ['ref'], 'held': 'queue'})
+    client = mail(lock={'on': ['ref'], 'held': 'queue'}, **NO_CONFIRM)
     client.call(meta=NO_WAIT, ref='a', n=1, hold=1)
     assert outcome(client.call(meta=NO_WAIT, ref='a', n=2)) == 'queued'
     last = client.begin(ref='a', n=3)

@@ -6,7 +6,7 @@ import time
 import pytest
 
 from harness import mcp_steps
-from harness.mcp import operation, outcome
+from harness.mcp import NO_CONFIRM, operation, outcome
 from harness.postgres import ON_POSTGRES
 from harness.waiting import WAIT_SECONDS, eventually
 
@@ -83,7 +83,7 @@ def test_the_follow_up_call_gets_the_progress(host, clock):
 
 
 def test_a_token_that_is_used_again_gets_only_its_own_progress(host):
-    client = connect(host)
+    client = connect(host, action=NO_CONFIRM)
     assert outcome(client.call(meta={'progressToken': 1, **NO_WAIT}, label='old')) == 'running'
     client.begin(meta={'progressToken': 1}, label='new')
     assert {read_progress(client, 1)['message'] for _ in range(10)} == {'new'}

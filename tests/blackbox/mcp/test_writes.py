@@ -6,7 +6,7 @@ import signal
 
 import pytest
 
-from harness.mcp import PER_CONTENT, operation, outcome, text, time_out
+from harness.mcp import NO_CONFIRM, PER_CONTENT, operation, outcome, text, time_out
 from harness.waiting import eventually
 
 from .approvals import NO_WAIT, state
@@ -49,7 +49,8 @@ def test_other_server_tool_or_arguments_are_another_write(host):
     assert host.effects() == 5
 
 
-def test_lost_result_is_replayed_once_after_a_restart(host, client):
+def test_lost_result_is_replayed_once_after_a_restart(host):
+    client = host.wrap(action=NO_CONFIRM)  # otherwise the different call is shown the result
     id = operation(client.call(meta=NO_WAIT, hold=1))['id']
     host.release()
     eventually(lambda: state(host, id) == 'completed')

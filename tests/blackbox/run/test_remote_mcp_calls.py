@@ -166,10 +166,21 @@ def test_call_keeps_its_url_headers_and_parameters(connect, remote, revision):
     assert {name: ', '.join(seen.all(name)) for name in expected} == expected
 
 
+@pytest.mark.parametrize('path, token', [('/mcp?api_key=bob-Zk3vQ9', 'ann'), ('/mcp', 'ann'),
+                                         ('/mcp?api_key=ann-Xw7pL2', 'bob')])
+def test_another_caller_is_not_shown_a_lost_write(connect, remote, path, token):
+    lose_result(first := connect(path='/mcp?api_key=ann-Xw7pL2'))
+    other = RemoteClient(first.run, remote, path=path, token=token).connect()
+    texts = [text(other.call(title='b')) for _ in range(2)]
+    assert 'result 2' in texts and not any('result 1' in each or '"title":"a"' in each for each in texts)
+
+
 def test_another_url_does_not_get_the_result(connect, remote):
-    """With another query, the identical call runs. Another path could hide the declared tool."""
+    """With another query, the identical call is another write. Another path could hide the declared tool."""
     lose_result(first := connect(path='/mcp?team=1'))
-    assert text(RemoteClient(first.run, remote, path='/mcp?team=2').connect().call()) == 'result 2'
+    second = RemoteClient(first.run, remote, path='/mcp?team=2').connect()
+    assert is_held(second.call()) and remote.calls() == 1  # the same caller is told once of its lost write
+    assert text(second.call()) == 'result 2'
     assert outcome(RemoteClient(first.run, remote, path='/other?team=1').connect().call()) == 'undeclared'
     assert remote.calls() == 2
 
@@ -202,7 +213,7 @@ def test_failure_is_unknown_and_blocks_the_retry(connect, remote, fault, status)
     first = client.begin()
     assert first.status == status and (status != 200 or is_unknown(first.result()))
     assert is_unknown(client.call()) and remote.calls() == 1
-    assert outcome(client.call(title='b')) == 'created'
+    assert [outcome(client.call(title='b')) for _ in range(2)] == ['possible-repeat', 'created']
     client.run.end()
     [line] = [each for each in client.run.report if 'may have happened' in each]
     assert 'create_issue' in line and 'POST /mcp' not in ' '.join(client.run.report)

@@ -1,7 +1,7 @@
 """Writes of up to 32 MiB, with the default limits."""
 import pytest
 
-from harness.mcp import operation, outcome, text
+from harness.mcp import NO_CONFIRM, operation, outcome, text
 from harness.waiting import eventually
 
 from ..approvals import APPROVED, NO_WAIT
@@ -42,7 +42,8 @@ def test_the_retry_of_a_running_large_write_is_recognised(site, size):
 
 
 def test_large_writes_stay_within_the_budget(site):
-    client = connect(site, 'stdio', limits={'memory': '16MiB'})
+    client = connect(site, 'stdio', limits={'memory': '16MiB'},
+                     actions={'child.write': {'tool': 'child/write', **NO_CONFIRM}})
     responses = [client.receive(client.begin(meta=NO_WAIT, hold=1, content=letter * 2 * MIB)) for letter in 'abcdef']
     refused = [response for response in responses if 'limits.memory' in str(response)]
     assert 0 < len(refused) < len(responses)
