@@ -81,7 +81,7 @@ def test_read_that_is_cancelled_while_the_tools_are_listed_is_not_sent(host, cli
 def test_server_junk_goes_to_the_log(host, client):
     assert outcome(client.call(print=['Listening...', '{"level":"info"}', '[' * 10000])) == 'created'
     assert outcome(client.call(pad=MESSAGE_MAX)) == 'unknown'
-    assert outcome(client.call()) == 'created' and not client.unclaimed
+    assert [outcome(client.call()) for _ in range(2)] == ['possible-repeat', 'created'] and not client.unclaimed
     host.stop_gateway()
     assert 'Listening...' in (host.data / 'gate.log').read_text()
 
