@@ -130,6 +130,8 @@ void mcp_write_stop_waiting(struct mcp_call *call)
 								   : PROBLEM_OPERATION_RUNNING,
 						.after_s = -1};
 	mcp_result_send(call, &result);
+	if (call->has_fixed_wait) /* a program that chose its wait will fetch the result */
+		call->request->is_watched = false;
 	flow_gone(call->request);
 }
 

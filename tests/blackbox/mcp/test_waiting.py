@@ -82,6 +82,12 @@ def test_the_follow_up_call_gets_the_progress(host, clock):
         assert (outcome(client.result(second)), host.effects()) == ('replayed', 1)
 
 
+def test_calls_that_choose_not_to_wait_are_not_taken_for_lost(host):
+    client = connect(host)
+    assert [outcome(client.call(meta=NO_WAIT, label=label)) for label in 'abc'] == ['running'] * 3
+    eventually(lambda: host.effects() == 3)
+
+
 def test_a_token_that_is_used_again_gets_only_its_own_progress(host):
     client = connect(host, action=NO_CONFIRM)
     assert outcome(client.call(meta={'progressToken': 1, **NO_WAIT}, label='old')) == 'running'
