@@ -184,7 +184,7 @@ def test_clients_wait_only_for_their_own_write(gate, upstream, call, number, tmp
     upstream.plan(f'/pay/{number}', response)
     assert [call('first'), call('second')] == ['unknown'] * 2
     assert call('more', amount=490) in ('unknown', 'not_sent')
-    (tmp_path / 'response').write_text('{"id": "p1"}')
+    (tmp_path / 'response').write_text(f'{{"id": "p{number}"}}')
     write, = gate.operator(f'/api/operations?task=t{number}').json()['operations']
     cli(gate, 'op', 'resolve', write['id'], '--happened', '--response', tmp_path / 'response', '--why', 'checked')
     assert {call('first'), call('second')} <= {'replayed', 'reused'}
