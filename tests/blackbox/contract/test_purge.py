@@ -87,7 +87,8 @@ class Shop:
 
     def rows_after(self, days: int) -> dict[str, int]:
         """Each table's rows, once only the unknown writes are left. The purge of budgets is in the same commit."""
-        for gap in days, 0.05:  # nothing is purged in the hour after the first
+        # Nothing is purged in the hour after a gap, or in the day after one that the uptime does not confirm.
+        for gap in (days - 0.9, 0.5, 0.55) if ON_POSTGRES else (days, 0.05):
             self.gate.terminate()
             self.gate.wait_exit()
             if ON_POSTGRES:
