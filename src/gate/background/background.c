@@ -762,10 +762,13 @@ static void free_lanes(struct background *background)
 /* What is left behind keeps what it needs: the process is about to end. */
 void background_close(struct gate *gate)
 {
+	[[gnu::used]] static struct background *left_behind; /* reachable, for leak checkers */
 	struct background *background = gate->background;
 
-	if (!background || background->generations.requests || background->commands)
+	if (!background || background->generations.requests || background->commands) {
+		left_behind = background;
 		return;
+	}
 	free_wishes(background);
 	free_lanes(background);
 	if (background->generation)
