@@ -34,7 +34,7 @@ size_t multimap_next(const struct multimap *map, size_t position);
 size_t multimap_estimate(const struct multimap *map, int64_t key);
 
 #define multimap_for_each(position, map, key)                                                      \
-	for (size_t position = multimap_first(map, key); position != MULTIMAP_END;                 \
-	     position = multimap_next(map, position))
+	for (size_t position = multimap_first(map, key); (position) != MULTIMAP_END;               \
+	     (position) = multimap_next(map, position))
 
 #endif
