@@ -63,9 +63,7 @@ enum resemblance resemblance_of(const struct rule_scan *rule, const struct inqui
 		return RESEMBLANCE_CLOSE;
 	if (comparison.contradictions > comparison.agreements)
 		return RESEMBLANCE_NONE;
-	if (comparison.agreements)
-		return RESEMBLANCE_CLOSE;
-	return comparison.has_empty_text ? RESEMBLANCE_NONE : RESEMBLANCE_UNKNOWN;
+	return comparison.agreements ? RESEMBLANCE_CLOSE : RESEMBLANCE_UNKNOWN;
 }
 
 enum equality equality_of(const struct rule_scan *rule, const struct inquiry_input *input,
