@@ -181,10 +181,10 @@ bool init_choices_list(struct init_choices *choices)
 
 /*
  * The digest of a request's key; 0 after a message. A part that names a route parameter loses its
- * pointer, and one that the request repeats is named as a list.
+ * pointer, and one that the request repeats is named as a list, in `names`.
  */
 static int64_t read_key(struct init_write *write, const struct traced_request *request,
-			struct arena *mem)
+			struct arena *names, struct arena *mem)
 {
 	struct hasher hasher = hasher_of(request->path);
 	struct payload payload;
@@ -201,7 +201,7 @@ static int64_t read_key(struct init_write *write, const struct traced_request *r
 			if (payload_check_field(&payload, part->pointer,
 						str_ends_with(part->name, STR("...")),
 						mem) == PAYLOAD_REPEATED)
-				part->name = arena_printf(mem, "%.*s...",
+				part->name = arena_printf(names, "%.*s...",
 							  STR_ARG(str_contains(part->name, STR("["))
 									  ? part->pointer
 									  : part->name));
@@ -257,7 +257,7 @@ static bool check_key(const struct init_choices *choices, struct init_write *wri
 		    event->request.payload.body.len != event->request.body_len)
 			continue;
 		arena_init(&mem, TRACE_PARSE_MEMORY);
-		keys[count] = read_key(write, &event->request, &mem);
+		keys[count] = read_key(write, &event->request, choices->mem, &mem);
 		arena_fini(&mem);
 		if (!keys[count])
 			return false;
