@@ -762,7 +762,7 @@ static void free_lanes(struct background *background)
 /* What is left behind keeps what it needs: the process is about to end. */
 void background_close(struct gate *gate)
 {
-	[[gnu::used]] static struct background *left_behind; /* reachable, for leak checkers */
+	[[maybe_unused]] static struct background *volatile left_behind; /* for leak checkers */
 	struct background *background = gate->background;
 
 	if (!background || background->generations.requests || background->commands) {
