@@ -6,8 +6,8 @@
 
 # The format of this file. It is required. Range: 2 to 2.
 version: 2
-# Address of the data listener, which clients connect to. Port 0 picks a free port, printed
-# on the first line of output. Changing it requires a restart.
+# Address of the data listener, which clients connect to. Port 0 picks a free port. Changing
+# it requires a restart.
 listen: 127.0.0.1:8080
 # Address of the admin listener, which serves the admin API, console, metrics and health
 # checks. A non-loopback address requires admin_tls or insecure. Changing it requires a
@@ -18,8 +18,8 @@ admin: 127.0.0.1:8081
 # file's directory. Changing it requires a restart.
 data: ${HOME}/.local/state/counterfoil/projects/593b0f2c09245c81
 # Storage engine: `sqlite`, in the data directory, or a libpq URL such as
-# postgresql://USER@HOST/DATABASE. Several gateways can share a PostgreSQL database; each
-# needs the same master_key and its own data directory. Changing it requires a restart.
+# postgresql://USER@HOST/DATABASE. Gateways that share a database need the same master_key.
+# Changing it requires a restart.
 store: sqlite
 # How long this gateway may be out of contact with PostgreSQL before the others mark its
 # in-flight operations unknown. Range: 1s to 5m. Changing it requires a restart.
@@ -29,9 +29,8 @@ store_lease: 15s
 # a restart.
 allow_async_replication: false
 # Application names or replication slots of PostgreSQL archivers and read replicas that
-# never become the primary, so they may be asynchronous. `*` matches any text. The default
-# names of pg_basebackup, pg_receivewal and Barman need no entry. Changing it requires a
-# restart.
+# never become the primary, so they may be asynchronous. `*` matches any text. Changing it
+# requires a restart.
 never_promoted: []
 # never_promoted: [wal_archive, "reporting_*"]
 # Number of threads that serve requests. `cores` uses one per available CPU. Range: 1 to 64.
@@ -104,8 +103,7 @@ upstreams:
     # Timeout for one upstream request, from connecting to the last byte of the response, or
     # for each gap in a streamed response. A write that times out after being sent has an
     # unknown outcome. Unless it is set, a write with a downstream_key is resent after 30s,
-    # for up to 10m while its client waits, and one with finish gets at most half of what
-    # finish leaves after probe.settle. Range: 10ms to 1h.
+    # and finish shortens it. Range: 10ms to 1h.
     # timeout: 10m
     # Timeout for connecting, including DNS and the TLS handshake. The default is capped at
     # timeout. Range: 10ms to 5m.
@@ -137,7 +135,7 @@ upstreams:
     # max_connections: 256
     # Header in which this upstream accepts an idempotency key for every write. If only some
     # endpoints honour it, set it on those actions instead. In a profile it covers only
-    # POST, and the client's own idempotency key is forwarded.
+    # POST.
     # downstream_key: Idempotency-Key
     # How long the upstream remembers an idempotency key, counted from the first attempt.
     # Take it from the upstream's documentation. Range: 1s to forever.
@@ -158,8 +156,7 @@ upstreams:
     # Other prefixes of the same API. With [/api/v3], the route POST /issues also matches
     # POST /api/v3/issues. A probe uses the prefix of its write.
     # base_paths: ["/tenants/{tenant}"]
-    # Like an action's failed_when, for every write to this upstream. A GraphQL response
-    # counts only if each of its errors matches and no mutation can have executed.
+    # Like an action's failed_when, for every write to this upstream.
     # failed_when: [{at: /ok, is: false}]
     # Like an action's unknown_when, for every write to this upstream.
     # unknown_when: [{at: /error, is: internal_error}]
@@ -172,30 +169,27 @@ upstreams:
       # authenticate to this upstream. The caller's Authorization header is then not
       # forwarded.
       # secret: service_key
-      # How the secret is sent. `bearer` sends it as a bearer token. `basic` uses HTTP Basic
-      # authentication, with a secret of the form user:password. `header` sends it unchanged
-      # in credential.header. One of: bearer | basic | header. Default: bearer.
+      # How the secret is sent. `basic` needs a secret of the form user:password. `header`
+      # sends it unchanged in credential.header. One of: bearer | basic | header. Default:
+      # bearer.
       # as: bearer
-      # Confirm that anyone who can reach the gateway may use this credential. Silences the
-      # warning given with accounts.from: credential, which does not authenticate callers.
-      # Default: false.
+      # Confirm that anyone who can reach the gateway may use this credential. This silences
+      # a warning under accounts.from: credential. Default: false.
       # allow_unauthenticated: false
       # oauth2:
         # Token endpoint for the OAuth 2.0 client credentials grant, with credential.secret
-        # as the client secret. Must be https, except on loopback. The path and query are
-        # used as written.
+        # as the client secret. Must be https, except on loopback.
         # token_url: https://login.example.com/oauth/token
         # The gateway's OAuth client ID.
         # client_id: counterfoil
-        # How the client secret is sent. `basic` uses the Authorization header and `post`
-        # uses the request body. One of: basic | post. Default: basic.
+        # Whether the client secret is sent in the Authorization header or the body. One of:
+        # basic | post. Default: basic.
         # auth: basic
         # OAuth scope to request.
         # scope: payments.write payments.read
         # Audience to request, if the token endpoint requires one.
         # audience: https://api.example.com
-        # Timeout for fetching an access token. Requests waiting for the token are not sent
-        # if it is exceeded. Range: 10ms to 5m. Default: 10s.
+        # Timeout for fetching an access token. Range: 10ms to 5m. Default: 10s.
         # timeout: 10s
         # CA certificates (PEM) to trust for the token endpoint, replacing the system roots.
         # token_ca_file: /etc/counterfoil/login-ca.pem
@@ -203,8 +197,7 @@ upstreams:
     # url: https://metered.example.com
     # credential:
       # File that contains the secret, in place of credential.secret. A change applies
-      # within a second. While the file is empty or missing, the gateway warns and keeps the
-      # last value.
+      # within a second. An empty or missing file keeps the last value.
       # file: /run/secrets/metered_key
       # as: header
       # Header that carries the secret when credential.as is `header`.
@@ -232,18 +225,17 @@ accounts:
 
   jwt:
     # File or URL of the issuer's JSON Web Key Set. A file is reloaded when it changes. A
-    # URL is fetched periodically and must be https, except on loopback. If loading fails,
-    # the last valid set stays in use.
+    # URL must be https, except on loopback. If loading fails, the last valid set stays in
+    # use.
     # jwks: https://id.example.com/.well-known/jwks.json
     # CA certificates (PEM) to trust for the JWKS URL, replacing the system roots.
     # ca_file: /etc/counterfoil/issuer-ca.pem
-    # How often the JWKS URL is fetched. A JWT with an unknown signing key triggers an
-    # earlier fetch and waits for it. Range: 1s to 24h.
+    # How often the JWKS URL is fetched. An unknown signing key triggers an earlier fetch.
+    # Range: 1s to 24h.
     refresh: 10m
     # Required value of the iss claim, compared exactly.
     # issuer: https://id.example.com
-    # Value that the audience claim must equal or contain. JWTs issued for other services
-    # are rejected.
+    # Value that the audience claim must equal or contain.
     # audience: counterfoil
     # The claim that contains the audience. Amazon Cognito access tokens use client_id.
     audience_claim: aud
@@ -269,10 +261,8 @@ accounts:
 
 auth:
   check:
-    # Upstream path that checks whether a caller's credential is still valid (2xx) or not
-    # (401 or 403). The gateway requests it with the caller's credential before a replay or
-    # a status API response. First writes are not checked, because the upstream
-    # authenticates them.
+    # Upstream path that says whether a caller's credential is still valid (2xx) or not (401
+    # or 403). The gateway requests it before a replay or a status API response.
     # get: /v1/me
     # How long a successful credential check is cached. Failures are not cached. Range: 0s
     # to 1h.
@@ -294,16 +284,15 @@ tokens:
   # Cookies that a retry may change, in addition to built-in routing and analytics cookies.
   # ignore_cookies: [lb_node]
   # How long a finished operation is stored and replayed. A business key lasts for
-  # unique.for instead. A write with an unknown outcome keeps its business key or
-  # idempotency key until it is resolved. A write that never executed also expires if its
-  # client does not retry. Range: 100ms to forever.
+  # unique.for instead. An unknown write is kept until it is resolved. Range: 100ms to
+  # forever.
   retention: 24h
   # How long an idempotency key is still rejected after its retention ends, so that a late
-  # retry cannot execute again. With 0s it is reusable as soon as its operation is purged.
-  # Range: 0s to forever.
+  # retry cannot execute again. Range: 0s to forever.
   tombstones: 30d
-  # Maximum time that a request can wait for a result, as with `Prefer: wait=N`. Range: 0s
-  # to 10m.
+  # Longest wait for an earlier request, an approval or a queue, as with `Prefer: wait=N`.
+  # It does not limit the wait for the upstream's response to the request itself; the
+  # upstream's timeout does. Range: 0s to 10m.
   max_wait: 60s
   # Maximum number of waiting requests. Further requests get an immediate response. Range: 0
   # to 1000000.
@@ -315,10 +304,9 @@ tokens:
 # listener, and `record` for runs, wrappers and the proxy listener. It is required with a
 # stored credential or an approval. One of: pass | deny | record | keyed.
 # undeclared: keyed
-# Business keys, locks and budgets from `serve`, or from a very old store, belong to no
-# project. With `own`, a background gateway counts them as this file's. With `ignore`, it
-# does not. With `check`, it looks at where each write went, and rejects a request if that
-# is unclear. One of: check | own | ignore.
+# Whether a background gateway counts the business keys, locks and budgets of `serve` or a
+# very old store as this file's. `check` decides by where each write went, and rejects a
+# request if that is unclear. One of: check | own | ignore.
 old_keys: check
 # Routes that only read despite their method, such as POST /v1/search. They are always
 # forwarded.
@@ -329,14 +317,14 @@ reads: []
 graphql: []
 # graphql: [/graphql]
 # Paths at which WebSockets are allowed. No rule applies to their messages. A path must be
-# listed if there is a rule to bypass: an action, a stored credential, an API key's list of
-# actions or `undeclared: deny`. An upstream with a stored credential has no WebSockets.
+# listed if it could bypass a rule, such as an action or `undeclared: deny`. An upstream
+# with a stored credential has no WebSockets.
 websockets: []
 # websockets: [/events]
-# How the gateway responds to clients. `native` uses its own status codes and problem
-# documents. With `transparent`, a duplicate waits for the first result, an unsent request
-# never gets a 2xx, and upstream errors are relayed. `auto` is transparent for recognised
-# vendor SDKs and native otherwise. One of: auto | native | transparent.
+# `native` answers a pending write with the gateway's own statuses, such as 202.
+# `transparent` waits for the result, relays upstream errors and never gives an unsent
+# request a 2xx. `auto` is transparent only for recognised SDKs. One of: auto | native |
+# transparent.
 client_mode: transparent
 # With `json`, the gateway's errors are sent as application/json unless Accept names
 # application/problem+json, and also have their text in `description`. Some SDKs show it
@@ -348,10 +336,8 @@ statuses:
   # only if no proxy or timeout handler can return it after the write. A status listed in
   # one of these lists is removed from the defaults of the others. Range: 300 to 599.
   not_sent: [429]
-  # Upstream statuses after which the outcome is unknown. The request is resent only when
-  # downstream_key, a natural action or a probe makes that safe. Unregistered 5xx statuses,
-  # such as 520 to 530, are treated like 500. 503 is unknown unless another list has it.
-  # Range: 300 to 599.
+  # Upstream statuses after which the outcome is unknown. Unregistered 5xx statuses, such as
+  # 520, are treated like 500. 503 is unknown unless another list has it. Range: 300 to 599.
   unknown: [408, 500, 502, 503, 504]
   # Redirect statuses that mean success, such as a 302 after a form post. Range: 300 to 399.
   completed: []
@@ -377,8 +363,7 @@ outbox:
 
 notify:
   # Where notifications are posted: your own webhook, a Slack incoming webhook or an ntfy
-  # topic. Deliveries are retried with backoff. A notification does not authorize its
-  # receiver to approve or resolve.
+  # topic. Deliveries are retried with backoff.
   # url: https://chat.example.com/hooks/approvals
   # `webhook` posts one JSON event at a time, signed according to Standard Webhooks. `slack`
   # and `ntfy` post a readable message with a link to the console, and summarize a burst in
@@ -452,12 +437,11 @@ limits:
   # keys/master.key in the data directory, so anyone with a copy of that directory can
   # decrypt it. Back up the master key separately.
   # file: /etc/counterfoil/master.key
-  # Name of a systemd credential (LoadCredentialEncrypted=) that contains the master key. An
-  # alternative to master_key.file.
+  # Name of a systemd credential (LoadCredentialEncrypted=) that contains the master key, in
+  # place of master_key.file.
   # credential: counterfoil-master
   # File with a passphrase of at least 12 bytes, from which the master key is derived with
-  # Argon2id. It must be readable at start-up and on reload. An alternative to
-  # master_key.file.
+  # Argon2id. It is read at start-up and on reload.
   # passphrase_file: /run/secrets/counterfoil-passphrase
 
 audit:
@@ -465,23 +449,21 @@ audit:
   # or +, and cannot change once the log exists. By default a name is generated for each new
   # data directory. Changing it requires a restart.
   # origin: counterfoil.example.com/payments
-  # Sign a checkpoint after this many new audit entries, at most once a second under load.
-  # Range: 1 to 1000000. Changing it requires a restart.
+  # Sign a checkpoint after this many new audit entries. Range: 1 to 1000000. Changing it
+  # requires a restart.
   checkpoint_entries: 1000
   # Also sign a checkpoint this long after the previous one, if there are new entries. Until
   # a checkpoint covers an entry, someone with access to the machine could alter it
   # undetected. Range: 100ms to 1h. Changing it requires a restart.
   checkpoint_interval: 10s
   # Directories and URLs that receive a copy of each checkpoint. Use storage that this
-  # machine's owner cannot rewrite, and do not share it between gateways. A URL receives PUT
-  # requests for checkpoint and checkpoints/SIZE, and must be https except on loopback. The
-  # gateway does not start from a data directory older than its anchors. Changing it
-  # requires a restart.
+  # machine's owner cannot rewrite, and do not share it between gateways. A URL must be
+  # https except on loopback. The gateway does not start from a data directory older than
+  # its anchors. Changing it requires a restart.
   # anchors: [/mnt/elsewhere/counterfoil, https://anchor.example.com/counterfoil]
   # Witnesses (c2sp.org/tlog-witness) that cosign each checkpoint after verifying that the
   # log is append-only. Each entry is the base URL for /add-checkpoint, a space and the
-  # witness's public key. Unreachable witnesses are retried in the background. Changing it
-  # requires a restart.
+  # witness's public key. Changing it requires a restart.
   # witnesses: [https://witness.example.com witness.example.com+7e62d793+BHm1Vi6P5lT5QHixEuipi6eQH4U65pW+1+DjkQutBJZk]
   # How often the audit log starts a new key epoch and erases the old signing key. If only
   # `audit.keep` is set, the default is a quarter of it. Range: 1m to forever. Changing it
@@ -522,7 +504,7 @@ mcp:
   request: []
   # request: [default]
   # Maximum number of server processes that the gateway starts for HTTP clients. Other
-  # accounts share a reserve of half that number: 32 more by default. Range: 1 to 4096.
+  # accounts share a reserve of half as many again. Range: 1 to 4096.
   max_sessions: 64
   # How long an unused HTTP session and its server process are kept. Range: 1s to forever.
   session_idle: 30m
@@ -656,17 +638,15 @@ mcp:
         # item is accepted.
         # items: {type: string}
     # unique:
-      # The fields that form the business key. With [invoice_id], each invoice is paid once,
-      # whatever the idempotency key. It takes names, JSON pointers and header:NAME. A
-      # request that lacks one is rejected.
+      # The fields that form the business key. It takes names, JSON pointers and
+      # header:NAME. A request that lacks one is rejected.
       # by: [invoice_id]
       # How long a business key stays reserved. After that it can execute again. With per:
-      # content there is no default, and every identical request is replayed for this long,
-      # even an intended one. Range: 1s to forever. Default: 30d.
+      # content there is no default, and it also stops an intended repeat. Range: 1s to
+      # forever. Default: 30d.
       # for: 30d
       # With `account`, each account has its own business keys. With `global`, the default,
-      # all accounts share them, and another account's duplicate is rejected without
-      # revealing the original. With unique.per, it is always `account`. One of: account |
+      # all accounts share them. With unique.per, it is always `account`. One of: account |
       # global.
       # scope: account
       # Compare the business key case-insensitively. Use true for all of it, or list entries
@@ -700,16 +680,14 @@ mcp:
       # After that the gateway no longer relies on it to resend. Range: 1s to forever.
       # Default: 24h.
       # for: 24h
-      # With `true`, only its client's retry resends a write. With `false`, the gateway also
-      # resends it in the background, even if its client has made it again. If unset, it
-      # does so only under `by` or `per: task`, or for an approved or queued write. It also
+      # With `true`, only a client's retry resends a write. With `false`, the gateway also
+      # resends it in the background, even if its client has made it again. The default is
+      # `false` only under `by` or `per: task`, or for an approved or queued write. It also
       # applies to the upstream's downstream_key and to `same_marker`.
       # only_on_retry: true
     # probe:
       # A GET that finds a write whose outcome is unknown, such as
-      # /payments?invoice={invoice_id}. Placeholders are {name} for a field or route
-      # parameter, {/json/pointer}, {token} for the idempotency key, {downstream_key} and
-      # {operation}.
+      # /payments?invoice={invoice_id}. See docs/reference/probes.md for the placeholders.
       # get: "/v1/payments?reference={downstream_key}"
       # found:
         # Statuses of a probe response that can contain the resource. Range: 200 to 299.
@@ -755,12 +733,11 @@ mcp:
       # Timeout for one probe. Range: 10ms to 5m. Default: 10s.
       # timeout: 10s
     # lookup:
-      # Path and query of a GET request that checks, before sending, whether the resource
-      # already exists. Takes the placeholders of probe.get except {downstream_key} and
-      # {operation}. Requires unique.
+      # A GET that checks, before sending, whether the resource already exists. Takes the
+      # placeholders of probe.get except {downstream_key} and {operation}. Requires unique.
       # get: "/v1/payments?invoice={invoice_id}"
       # found:
-        # Statuses of a lookup response that can contain the resource. Range: 200 to 299.
+        # Like probe.found.status, for the lookup. Range: 200 to 299.
         # status: 200
         # Like probe.found.at, for the lookup.
         # at: /data/0
@@ -768,12 +745,10 @@ mcp:
         # rename: {state: status}
         # Like probe.found.wrap, for the lookup.
         # wrap: payment
-        # Status returned to the caller, and in replays, when the lookup finds the resource.
-        # Range: 200 to 299. Default: 200.
+        # Like probe.found.as, for the lookup. Range: 200 to 299. Default: 200.
         # as: 201
       # absent:
-        # Statuses of a lookup response that can prove the resource does not exist. Range:
-        # 200 to 499.
+        # Like probe.absent.status, for the lookup. Range: 200 to 499.
         # status: [200, 404]
         # Like probe.absent.empty, for the lookup.
         # empty: /data
@@ -781,7 +756,7 @@ mcp:
         # incomplete: [/meta/more]
         # Like probe.absent.ignore, for the lookup.
         # ignore: [/unread]
-      # Timeout for one lookup. Range: 10ms to 5m. Default: 10s.
+      # Like probe.timeout, for the lookup. Range: 10ms to 5m. Default: 10s.
       # timeout: 10s
   # refunds.create:
     # route: POST /v1/payments/{payment_id}/refunds
@@ -935,8 +910,7 @@ mcp:
     # fields: {project: {type: string}, body: {type: string}}
     # marker:
       # JSON pointer to the place where the gateway writes a value unique to the operation,
-      # so that a probe can recognise the result. A request that has no room for it, or is
-      # signed, is forwarded unchanged.
+      # so that a probe can recognise the result.
       # at: /body
       # Whether marker.at addresses the body (JSON, a form or a tool's arguments) or the
       # query string. One of: body | query. Default: body.
@@ -958,8 +932,8 @@ mcp:
       # if the marker would show. IDs, references and labels always stay visible. Default:
       # true.
       # hide: true
-      # Declares that the API returns null for a missing text. A text that contains only the
-      # marker then reads back as null instead of an empty string. Default: false.
+      # A text that has only the marker reads back as null, not as an empty string. Default:
+      # false.
       # null_if_empty: false
     # probe:
       # get: "/v1/issues?since={since}"
@@ -979,11 +953,10 @@ mcp:
         # same: [/title]
         # JSON pointer to an item's unique ID. Default: /id.
         # id: /id
-        # JSON pointer to an item's creation time. It tells the original from a copy. The
-        # scan of a newest_first list stops at items older than the write.
+        # JSON pointer to an item's creation time. It tells the original from a copy.
         # created: /created_at
-        # JSON pointer to the time of an item's last change. An edited item from the time of
-        # the write may have lost its marker, so it makes absence inconclusive.
+        # JSON pointer to the time of an item's last change. An edited item may have lost
+        # its marker.
         # updated: /updated_at
         # Order of the list by creation time. One of: any | newest_first | oldest_first.
         # Default: any.
@@ -1000,8 +973,8 @@ mcp:
         # parameter: page
         # Number of the first page. Range: 0 to 1. Default: 1.
         # first_page: 1
-        # Query parameter, or JSON pointer into probe.with, that takes the page size. With
-        # page numbers, the gateway varies it so that pages overlap and no item is skipped.
+        # Query parameter, or JSON pointer into probe.with, that takes the page size. The
+        # gateway varies it so that pages overlap.
         # size_parameter: limit
         # Largest page size to ask for. Range: 10 to 1000.
         # size: 50
@@ -1099,13 +1072,12 @@ mcp:
   # labels.create:
     # route: POST /graphql
     # GraphQL mutation that the action matches on its route, under any alias. Fields and
-    # rules then refer to the mutation's arguments. A request that might run it in a batch,
-    # beside another mutation or as a persisted query is rejected.
+    # rules then refer to the mutation's arguments. It is rejected in a batch, beside
+    # another mutation or as a persisted query.
     # mutation: labelCreate
-    # What to do with a request whose path, size or body the action cannot accept. `refuse`,
-    # the default, rejects it. `forward` handles it as an undeclared write. It is still
-    # rejected with `undeclared: deny`, or if it would escape a rule such as unique or
-    # approval. One of: refuse | forward.
+    # What to do with a request whose path, size or body the action cannot accept. `refuse`
+    # is the default. `forward` handles it as an undeclared write, unless it would escape a
+    # rule such as unique or approval. One of: refuse | forward.
     # if_invalid: refuse
     # token:
       # The API's own idempotency key header. It is used if the request has no
@@ -1126,8 +1098,7 @@ mcp:
         # Match if the response has a string that contains this text, in any letter case.
         # contains: already exists
     # Conditions like those of failed_when, under which the write did not execute and may be
-    # retried, as after a 429. The client gets the upstream's response, and its retry is
-    # sent. They override failed_when.
+    # retried, as after a 429. They override failed_when.
     # not_sent_when:
       # Only in not_sent_when and succeeded_when: the response must also have one of these
       # statuses. Defaults to any below 500. Range: 200 to 599.
@@ -1135,14 +1106,13 @@ mcp:
         # Only in not_sent_when and succeeded_when: a response header to test instead of
         # `at`. Requires status.
         # header: Retry-After
-    # Declares that the upstream itself rejects a duplicate, so a write that its probe does
-    # not find can be resent. With `same_marker`, it rejects a marker that it has seen, such
-    # as an ID. With `same_request`, it rejects an identical request, and the gateway
-    # resends only when the client retries. One of: never | same_marker | same_request.
+    # Declares that the upstream itself rejects a repeated marker or an identical request. A
+    # write that its probe does not find can then be resent. One of: never | same_marker |
+    # same_request.
     # rejects_repeat: never
   # mail.send:
-    # The MCP tool that the action matches, as SERVER/TOOL, in place of route. Its arguments
-    # are the fields, unknown_fields defaults to keep, and pointers address its result.
+    # The MCP tool that the action matches, as SERVER/TOOL, in place of route.
+    # unknown_fields then defaults to keep.
     # tool: mail/send
     # fields: {ref: {type: string, required: true}}
     # unique: {by: [ref], scope: account}
@@ -1200,10 +1170,9 @@ mcp:
   # reports.send:
     # route: PUT /v1/reports/{report_id}
     # unique:
-      # `task` sends the write once for each task, such as one pull request for `run --task
-      # issue-49`. With unique.by, it is sent once for each task and value. `content` is for
-      # a write without an ID: an identical request is a retry until a client has been given
-      # the result. One of: task | content.
+      # `task` sends the write once for each task and value of unique.by. `content` is for a
+      # write without an ID: an identical request is a retry until a client has the result.
+      # One of: task | content.
       # per: task
       # Route parameters to leave out of the business key, which otherwise contains the
       # whole path. List those that a retry generates anew, such as txn in PUT /send/{txn}.
@@ -1211,28 +1180,24 @@ mcp:
     # Body and query fields that a retry may change, such as memo or /items/*/note. That
     # retry gets the first result, and its own values are discarded. Requires unique.
     # may_differ: [memo, /lines/*/note]
-    # What a success looks like, as in [{status: 201, at: /id}]. A response below 400 that
-    # matches no condition, such as a maintenance page, leaves the outcome unknown. The
-    # syntax is that of failed_when.
+    # Conditions like those of failed_when that mark a success. A response below 400 that
+    # matches none, such as a maintenance page, leaves the outcome unknown.
     # succeeded_when: [{status: 201, at: /id}]
     # downstream_key:
       # header: Idempotency-Key
       # for: 23h
       # With `client`, the gateway forwards the client's own value of downstream_key.header,
-      # so the upstream also deduplicates a retry that reaches an empty store. It still
-      # generates one if the client sent none, or if an earlier stored write sent that
-      # value. With `gateway`, it always does. Defaults to `client` if the action itself
-      # names that header, and has no inbox. One of: gateway | client.
+      # unless it is missing or a stored write has sent it. With `gateway`, it always
+      # generates one. Defaults to `client` if the action itself names that header, and has
+      # no inbox. One of: gateway | client.
       # from: gateway
   # reminders.send:
     # route: POST /v1/reminders
     # unique:
       # per: content
       # With per: content, how long a write with an unknown outcome holds its retries. A
-      # later retry is sent, and can make the write twice. Without this setting, retries are
-      # held for unique.for, or else until the write is resolved. It cannot be combined with
-      # lock, budget, job, the outbox or downstream_key, nor with probe unless
-      # unique.confirm is true. Range: 0s to 365d.
+      # later retry is sent, and can make the write twice. The default is unique.for, or
+      # else until the write is resolved. Range: 0s to 365d.
       # hold: 0s
       # With per: content, says that a model reads the errors. A request that may repeat a
       # write is then refused once with `possible-repeat`, which shows that write. Defaults
@@ -1255,19 +1220,16 @@ mcp:
     # route: POST /v1/payouts
     # unique: {by: [invoice_id]}
     # probe:
-      # A program and its arguments, in place of a request and its statuses. It runs in this
-      # file's directory, reads the write as JSON, and prints `{"found": false}` or
-      # `{"found": true, "response": BODY}`.
+      # A program and its arguments, in place of a request and its statuses. It reads the
+      # write as JSON, and prints `{"found": false}` or `{"found": true, "response": BODY}`.
       # command: [sh, find-payout.sh]
       # The values that the search is known to find. An empty result counts as absent only
-      # if every searched value matches in full; for a command, every value of unique.by. A
-      # mapping must list exactly those, and there '.*' allows any value. Setting it also
-      # drops hits that are stored results of other business keys.
+      # if every searched value matches in full. For a command, those are the values of
+      # unique.by.
       # values: '[A-Z0-9-]{1,64}'
-    # For this long after a write's first attempt, the gateway itself sends it again
-    # whenever its probe proves it absent, even if the client has gone on. The write then
-    # comes late, so do not use this if a later write may undo it. Requires route, unique
-    # and a probe that can prove absence. Range: 10ms to 365d.
+    # For this long after the first send, the gateway itself resends a write that its probe
+    # proves absent. Do not use this if the late write could undo a later one. Requires
+    # route, unique and a probe that can prove absence. Range: 10ms to 365d.
     # finish: 10m
     # fields: {amount: {type: money, currency: EUR, unit: minor}}
     # unknown_fields: keep

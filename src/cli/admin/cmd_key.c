@@ -113,12 +113,9 @@ static const struct command command_create = {
 	.name = "key create",
 	.summary = "creates an API key and prints it once",
 	.usage = "[--account ACCOUNT] [--agent NAME] [--role ROLE] [OPTIONS]",
-	.text = "An agent's API key works on the data and proxy listeners. API keys of the same\n"
-		"account share idempotency keys and operations; accounts are isolated. Other "
-		"roles\n"
-		"use the admin listener: an approver can view operations and decide approvals, an\n"
-		"auditor has read-only access including the audit log, and an operator has full\n"
-		"access. The gateway stores only a hash of the API key.\n"
+	.text = "An agent's API key works on the data and proxy listeners, and those of one\n"
+		"account share operations. The other roles use the admin listener: an approver\n"
+		"decides approvals, an auditor only reads, and an operator has full access.\n"
 		"    (umask 077; counterfoil key create --account acme --agent bot > bot.key)\n",
 	.options = create_options,
 	.option_count = sizeof(create_options) / sizeof(create_options[0]),
@@ -311,9 +308,8 @@ static const struct command command_remove = {
 	.name = "key rm",
 	.summary = "deletes a revoked or expired API key",
 	.usage = "KEY [--json]",
-	.text = "An account has at most 4096 API keys, including revoked and expired ones. Those\n"
-		"for one task are counted separately. A deleted one's ID remains in operation\n"
-		"histories and the audit log.\n",
+	.text = "It then no longer counts towards the account's limit. Its ID remains in\n"
+		"operation histories and the audit log.\n",
 	.options = list_options,
 	.option_count = sizeof(list_options) / sizeof(list_options[0]),
 	.operands_min = 1,

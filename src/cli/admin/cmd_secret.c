@@ -171,12 +171,8 @@ static const struct command command_set = {
 	.name = "secret set",
 	.summary = "stores a secret from a hidden prompt or standard input",
 	.usage = "NAME [--json]",
-	.text = "Replaces any secret with the same name from the next request on, without a "
-		"restart.\n"
-		"The value must be one line of at most 16 KiB; trailing white space is removed.\n"
-		"Only proxy-ca takes several lines: certificates and a private key in PEM.\n"
-		"An upstream whose credential setting names the secret receives it instead of the\n"
-		"caller's credential. No command displays a stored secret.\n",
+	.text = "The value applies from the next request on. It is one line of at most 16 KiB,\n"
+		"except for proxy-ca, which is PEM. No command displays a stored secret.\n",
 	.options = secret_options,
 	.option_count = sizeof(secret_options) / sizeof(secret_options[0]),
 	.operands_min = 1,

@@ -165,15 +165,10 @@ const struct command command_audit_rotate = {
 	.name = "audit rotate",
 	.summary = "starts a new key epoch with new signing and data keys",
 	.usage = "[--why TEXT] [--data DIR | --config FILE | --admin URL] [--json]",
-	.text = "The gateway certifies the new signing key with the old one, signs a final\n"
-		"checkpoint and erases the old key, so a stolen current key cannot rewrite "
-		"earlier\n"
-		"entries. The first verifier key verifies all epochs.\n\n"
-		"If no gateway is running, the command locks and updates the data directory "
-		"itself.\n"
-		"Operations that were in flight become unknown, as on a restart. --config then\n"
-		"supplies the master key, anchors and witnesses, and can be combined with "
-		"--data.\n",
+	.text = "The old signing key certifies the new one and is erased, so a stolen key cannot\n"
+		"rewrite earlier entries. The first verifier key verifies all epochs.\n\n"
+		"If no gateway is running, the command updates the data directory itself. Give\n"
+		"--config for the master key, anchors and witnesses.\n",
 	.options = rotate_options,
 	.option_count = sizeof(rotate_options) / sizeof(rotate_options[0]),
 	.run = run_rotate,
@@ -184,11 +179,9 @@ const struct command command_audit_erase = {
 	.summary = "erases a past epoch's data key, making its entries unreadable",
 	.usage = "--epoch N [--prune] [--why TEXT]\n"
 		 "           [--data DIR | --config FILE | --admin URL] [--json]",
-	.text = "The erasure is recorded in the log, which still verifies. It cannot be undone "
-		"and\n"
-		"does not affect copies of the key in backups. If no gateway is running, the "
-		"command\n"
-		"updates the data directory itself, like audit rotate.\n",
+	.text = "The erasure is recorded in the log, which still verifies. It cannot be undone\n"
+		"and does not affect copies of the key in backups. Like audit rotate, it needs no\n"
+		"running gateway.\n",
 	.options = erase_options,
 	.option_count = sizeof(erase_options) / sizeof(erase_options[0]),
 	.run = run_erase,

@@ -441,10 +441,8 @@ const struct command command_audit_show = {
 	.name = "audit show",
 	.summary = "prints audit log entries, one per line",
 	.usage = "[DIR | --data DIR] [OPTIONS]",
-	.text = "DIR is the data directory (default counterfoil-data). Entries are decrypted with\n"
-		"the master key; pass --config FILE if the configuration sets master_key. Only\n"
-		"published files are read, so the gateway can keep running, and entries after the\n"
-		"latest checkpoint are omitted. To check the log's integrity, use audit verify.\n",
+	.text = "DIR is the data directory (default counterfoil-data). The gateway can keep\n"
+		"running. Entries after the latest checkpoint are omitted.\n",
 	.options = show_options,
 	.option_count = sizeof(show_options) / sizeof(show_options[0]),
 	.operands_max = 1,

@@ -148,8 +148,7 @@ const struct command command_call_token = {
 	.name = "call token",
 	.summary = "prints a step's idempotency key without sending anything",
 	.usage = "METHOD URL --task TASK --step STEP [--new]",
-	.text = "It is saved in the journal before it is printed. A later counterfoil call\n"
-		"with the same task, step, method and URL uses it.\n",
+	.text = "It is saved in the journal, so a later call for that step uses it.\n",
 	.options = token_options,
 	.option_count = sizeof(token_options) / sizeof(token_options[0]),
 	.operands_min = 2,
@@ -297,8 +296,7 @@ const struct command command_call_forget = {
 	.name = "call forget",
 	.summary = "deletes a journal entry and its stored response",
 	.usage = "TOKEN [--force]",
-	.text = "A pending or unknown entry is deleted only with --force. Running the step again\n"
-		"sends the request again. A step's first idempotency key is always the same.\n",
+	.text = "Running the step again resends the request, with its first idempotency key.\n",
 	.options = forget_options,
 	.option_count = sizeof(forget_options) / sizeof(forget_options[0]),
 	.operands_min = 1,
@@ -315,11 +313,10 @@ const struct command command_call = {
 	.name = "call",
 	.summary = "sends a write that executes at most once, however often you run it",
 	.usage = "METHOD URL (--task TASK --step STEP | --key TOKEN) [OPTIONS]",
-	.text = "The step's idempotency key is saved in a journal before anything is sent. Every\n"
-		"later run with the same task, step, method and URL reuses it. A finished step\n"
-		"returns its stored result. After an uncertain attempt, call checks the gateway's\n"
-		"status API before it retries. Without a gateway it retries such an attempt only\n"
-		"with --honours-key.\n\n"
+	.text = "The step's idempotency key is saved in a journal before anything is sent. A\n"
+		"later run with the same task, step, method and URL reuses it, or returns the\n"
+		"stored result. After an uncertain send, call asks the gateway before it "
+		"retries.\n\n"
 		"Standard output is one JSON object: outcome, operation, token (the idempotency\n"
 		"key), status, headers, body or file, and retry.\n\n"
 		"Exit status:\n"

@@ -69,12 +69,8 @@ const struct command command_call_prune = {
 	.name = "call prune",
 	.summary = "deletes old, finished journal entries",
 	.usage = "--older AGE [--dry-run] [--json]",
-	.text = "Deletes completed and failed entries older than AGE, with their stored "
-		"responses.\n"
-		"Unfinished entries and entries in use are kept. A deleted step is sent again if\n"
-		"you rerun it, and executes again once the gateway has dropped its idempotency "
-		"key.\n"
-		"Choose an AGE longer than the time in which a workflow may be rerun.\n",
+	.text = "A deleted step can execute again if you rerun it. So choose an AGE longer than\n"
+		"the time in which a workflow may be rerun.\n",
 	.options = prune_options,
 	.option_count = sizeof(prune_options) / sizeof(prune_options[0]),
 	.run = run_prune,

@@ -10,11 +10,11 @@
 enum { IMPORT_PROTECT, IMPORT_TAG, IMPORT_PATH };
 
 static const struct command_option import_options[] = {
-	{"--protect", "RULE", "declare these writes; may be repeated", .is_list = true},
-	{"--tag", "TAG", "import only operations with this tag; may be repeated", .is_list = true},
+	{"--protect", "RULE", "declare these writes", .is_list = true},
+	{"--tag", "TAG", "import only operations with this tag", .is_list = true},
 	{"--path", "PATH",
-	 "import only this path and those below it, or those that match\n"
-	 "a pattern with *; may be repeated",
+	 "import only this path and those below it, or those that\n"
+	 "match a pattern with *",
 	 .is_list = true},
 };
 
@@ -138,14 +138,13 @@ const struct command command_config_import = {
 	.name = "config import-openapi",
 	.summary = "prints a configuration from an OpenAPI document",
 	.usage = "FILE [--protect RULE]... [OPTIONS]",
-	.text = "FILE is a Swagger 2.0 or OpenAPI 3.0 or 3.1 document in YAML or JSON, up to\n"
-		"64 MiB. $ref may name files under its directory. Each write that --protect names\n"
+	.text = "FILE is a Swagger 2.0 or OpenAPI 3.0 or 3.1 document in YAML or JSON, up to 64\n"
+		"MiB. $ref may name files under its directory. Each write that --protect names\n"
 		"becomes an action. The others are listed in a comment, and are protected only if\n"
-		"they have an idempotency key. The output passes `config check`.\n\n"
+		"they have an idempotency key.\n\n"
 		"  counterfoil config import-openapi api.json \\\n"
 		"    --protect 'POST /v1/payments by invoice_id' > counterfoil.yaml\n\n"
-		"A RULE is 'PATTERN [by FIELD,...] [per task] [for DURATION]', or\n"
-		"'PATTERN per content [for DURATION] [hold DURATION]'. A PATTERN is a route such\n"
+		"A RULE is as for counterfoil init, without confirm. Its PATTERN is a route such\n"
 		"as 'POST /orders/{id}/refunds', or op:NAME for an operationId.\n\n"
 		"Counts and omissions go to stderr. Exits with status 2 if the document has no\n"
 		"write, or a rule does not fit it.\n",

@@ -64,8 +64,9 @@ static const struct command_option options[] = {
 	 .is_list = true},
 	{"--same-user", NULL, "a new access token is a renewal, not another caller"},
 	{"--max-wait", "DURATION",
-	 "how long a client waits for an approval or an earlier\n"
-	 "attempt; keep it below the client's timeout"},
+	 "limit the wait for an approval or an earlier request;\n"
+	 "keep it below the client's timeout. It does not limit\n"
+	 "the wait for the API's own response"},
 	{"--idempotent", "PATTERN", "repeating these writes is harmless", .is_list = true},
 	{"--read", "PATTERN", "these requests change nothing", .is_list = true},
 	{"--output", "FILE", "the file to write (default: counterfoil.yaml)", .alias = "--config"},
@@ -431,24 +432,21 @@ const struct command command_init = {
 	.name = "init",
 	.summary = "runs a command once, and writes a file that declares its writes",
 	.usage = "[--host NAME]... [OPTIONS] -- COMMAND [ARGUMENTS]",
-	.text = "Runs the command without protection, so its writes are real, and lists them by\n"
-		"route, operation or tool. It sees the given hosts, and the MCP servers that the\n"
-		"command starts through counterfoil mcp. On a terminal, it asks for what the\n"
-		"options leave open. A script must give --protect.\n\n"
+	.text = "The command runs without protection, so its writes are real. init sees the given\n"
+		"hosts, and the MCP servers that the command starts through counterfoil mcp. On a\n"
+		"terminal, it asks for what the options leave open. A script must give "
+		"--protect.\n\n"
 		"  counterfoil init --host api.test.example -- ./agent\n"
 		"  counterfoil init --host api.test.example \\\n"
 		"    --protect 'POST /v1/payments by invoice_id' \\\n"
 		"    --search 'GET /v1/payments?invoice_id={invoice_id}' -- ./agent\n\n"
 		"A RULE is 'PATTERN [by FIELD,...] [per task] [for DURATION]', and needs by or\n"
-		"per task. These form the business key. For a write without an ID, it is\n"
-		"'PATTERN per content [for DURATION] [hold DURATION]', or 'PATTERN confirm' if a\n"
-		"model reads its errors. Those parts can come in any order. A PATTERN is a route\n"
-		"such as 'POST /orders/*/refunds', tool:NAME for an MCP tool, or op:NAME for a\n"
-		"GraphQL, AWS or JSON-RPC operation.\n\n"
-		"It sends GET requests to find each write's list. A write with an unknown outcome\n"
-		"that no list shows waits for an operator, or with confirm for the model. With\n"
-		"--search and --finish, the gateway makes it once instead. With hold, a retry\n"
-		"after that time is sent, and may repeat it.\n\n"
+		"per task. For a write without an ID, it is 'PATTERN confirm' if a model reads\n"
+		"its errors, or else 'PATTERN per content [for DURATION] [hold DURATION]'. A\n"
+		"PATTERN is a route such as 'POST /orders/*/refunds', tool:NAME for an MCP tool,\n"
+		"or op:NAME for a GraphQL, AWS or JSON-RPC operation.\n\n"
+		"init sends GET requests to find the list that shows each write. The gateway\n"
+		"searches it after a lost response; see docs/reference/run.md#recovery.\n\n"
 		"The file has no credential and no value of a field. An existing file is never\n"
 		"overwritten. Test the result with counterfoil drill.\n\n"
 		"Exit status: 0 the file was written, 1 the command failed or does not fit the\n"

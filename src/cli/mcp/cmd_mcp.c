@@ -64,16 +64,13 @@ static const struct command_option options[] = {
 	{"--data", "DIR",
 	 "data directory (default: that of --config,\n"
 	 "else ~/.local/state/counterfoil/gate)"},
-	{REWRITE_MARK, NULL,
-	 "marks an entry that mcp uninstall unwraps; under\n"
-	 "per: content, each directory has its own writes"},
-	{REWRITE_PROJECT, "DIR", "each such project has its own writes too", .may_be_empty = true},
+	{REWRITE_MARK, NULL, "marks an entry that mcp uninstall unwraps"},
+	{REWRITE_PROJECT, "DIR", "keep this project's writes without an ID separate",
+	 .may_be_empty = true},
 	{REWRITE_HOST_FILE, "FILE",
-	 "the file with this entry, whose variables are\n"
-	 "part of the caller of a write with `by`"},
-	{REMOTE_HEADER_OPTION, "NAME:VARIABLE",
-	 "have mcp-remote send this header, whose value is\n"
-	 "part of the caller's identity",
+	 "the file with this entry, whose variables identify the\n"
+	 "caller"},
+	{REMOTE_HEADER_OPTION, "NAME:VARIABLE", "have mcp-remote send this header",
 	 .is_list = true},
 	{CONVERSION_MARK, "NEW=OLD", "records what a member of a remote entry was",
 	 .is_list = true},
@@ -499,8 +496,8 @@ static const struct command command_mcp_tools = {
 	.name = "mcp tools",
 	.summary = "shows how each tool of a server is protected",
 	.usage = "[OPTIONS] [--wrap] -- COMMAND [ARGUMENTS]",
-	.text = "Starts the server, lists its tools and prints the kind of each, with the reason.\n"
-		"It calls no tool. Give it the options that the server is wrapped with.\n",
+	.text = "Starts the server and lists its tools, but calls none. Give it the options that\n"
+		"the server is wrapped with.\n",
 	.options = options,
 	.option_count = sizeof(options) / sizeof(options[0]),
 	.sections = sections,
@@ -519,11 +516,10 @@ const struct command command_mcp = {
 	.text = "Put it before a server's command in the MCP host's configuration:\n"
 		"  counterfoil mcp --config /path/counterfoil.yaml --name shop --wrap -- "
 		"./server\n\n"
-		"The file declares each write, as in `tool: shop/pay_invoice`. That tool runs\n"
-		"once per business key or idempotency key. A retry gets the stored result.\n"
-		"By default, other writes are only recorded. Reads always run.\n\n"
-		"Without --wrap, it serves the gateway's own tools: one for each declared action,\n"
-		"counterfoil_request, counterfoil_status and counterfoil_cancel.\n\n"
+		"The file declares each write, as in `tool: shop/pay_invoice`. That write runs\n"
+		"once, and a retry gets the stored result. By default, other writes are only\n"
+		"recorded. Reads always run.\n\n"
+		"Without --wrap, it serves each declared action as a tool.\n\n"
 		"A background gateway is started if needed. The exit status is 0 after SIGTERM or\n"
 		"the end of the input, and 1 if the server or the gateway stops.\n",
 	.options = options,

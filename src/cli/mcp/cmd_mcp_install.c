@@ -508,15 +508,11 @@ const struct command command_mcp_install = {
 	.name = "mcp install",
 	.summary = "wraps the servers in a host's configuration",
 	.usage = "[OPTIONS] [FILE…]",
-	.text = "FILE is JSON, JSON with comments, or TOML. Without one, the files of the "
-		"hosts\n"
-		"in docs/reference/mcp.md are looked up for this user and this directory, and you\n"
-		"are asked before they are changed.\n"
-		"Each server is named after its entry. Comments, order and permissions are kept,\n"
-		"and a second run wraps only new servers. --profile and --host replace those\n"
-		"that an entry has; without them, it keeps its own. Exits 1 if a file cannot be\n"
-		"read, parsed or written; that file is left untouched.\n"
-		"The last lines count a server as protected only if a rule applies to it.\n\n"
+	.text = "FILE is JSON, JSON with comments, or TOML. Without one, it finds the files that\n"
+		"docs/reference/mcp.md lists, and asks before changing them. Each server is named\n"
+		"after its entry. Comments and order are kept, and a second run wraps only new\n"
+		"servers. --profile and --host replace an entry's own. Exits 1 if a file cannot\n"
+		"be read, parsed or written.\n\n"
 		"An entry with a url is converted to run " MCP_REMOTE_PACKAGE
 		" if --config has an\n"
 		"action and no upstream for it. That needs Node.js, and a file that git tracks\n"
@@ -531,12 +527,9 @@ const struct command command_mcp_uninstall = {
 	.name = "mcp uninstall",
 	.summary = "restores the entries that mcp install changed",
 	.usage = "[--dry-run] [--yes] [FILE…]",
-	.text = "Without FILE, it takes the files that mcp install finds, and all that were named\n"
-		"to it or to mcp init. A file that has not changed since is restored byte for\n"
-		"byte; otherwise the other changes are kept. Servers that were wrapped "
-		"by\n"
-		"hand stay wrapped, and recorded operations are kept. It names their directory,\n"
-		"and prints the command that cancels each tool call that is still unsent.\n",
+	.text = "Without FILE, it takes the files that mcp install finds or was given. Your later\n"
+		"edits, servers wrapped by hand and recorded operations are kept. It prints the\n"
+		"command that cancels each unsent tool call.\n",
 	.options = options,
 	.option_count = OPTION_YES + 1,
 	.operands_max = COMMAND_OPERANDS_MAX,

@@ -274,15 +274,10 @@ const struct command command_approve = {
 	.name = "approve",
 	.summary = "reviews and approves pending operations",
 	.usage = "[OP] [--yes --fingerprint F] [--why TEXT] [--json]",
-	.text = "Shows the destination, consequence, reversibility, request fields, changes since\n"
-		"the last executed request, requester, expiry and earlier decisions, then prompts\n"
-		"for \"yes\". The approval applies once, to the fingerprint shown. An API key "
-		"cannot\n"
-		"approve its own request. Without a terminal, use --yes --fingerprint F, and\n"
-		"the full ID. In a terminal, it says if the write cannot be sent yet.\n\n"
-		"In a terminal without OP, it asks about each waiting request, oldest first.\n"
-		"Enter skips one, and \"stop\" or Ctrl-D skips the rest. Both count as not "
-		"recorded.\n\n"
+	.text = "Shows the request and its consequence, and prompts for \"yes\". The approval\n"
+		"applies once, to the fingerprint shown. An API key cannot approve its own\n"
+		"request. Without a terminal, use --yes --fingerprint F, and the full ID.\n\n"
+		"Without OP, a terminal asks about each waiting request, oldest first.\n\n"
 		"Exit status: 0 approval recorded (more may be required), 1 not recorded,\n"
 		"2 usage error.\n",
 	.options = approve_options,

@@ -263,10 +263,9 @@ static const struct command command_list = {
 	.name = "op list",
 	.summary = "lists operations, newest first",
 	.usage = "[--needs-operator] [OPTIONS]",
-	.text = "In a terminal, each write has one row, with the local time and a short ID: the\n"
-		"last eight characters of its ID. A pipe gets all columns and the full IDs.\n\n"
-		"Commands accept a short ID as OP if it is unique among the newest 2,000\n"
-		"operations and as many that wait. --yes needs the full ID.\n",
+	.text = "A terminal shows the local time and a short ID, which is the last eight\n"
+		"characters. A pipe gets all columns and the full IDs. Commands accept a short\n"
+		"ID, except with --yes.\n",
 	.options = list_options,
 	.option_count = sizeof(list_options) / sizeof(list_options[0]),
 	.run = run_list,
@@ -351,14 +350,8 @@ static const struct command command_show = {
 	.usage = "OP [--response] [--json]",
 	.text = "OP is an operation ID, a short ID from op list, or an idempotency key, business\n"
 		"key or reference that only one operation has.\n\n"
-		"Shows the request, state, response, business key, lock, budget and job, and a\n"
-		"timeline of client attempts, gateway activity and operator decisions. With "
-		"--json,\n"
-		"an attempt's `delivered` is false if the client disconnected before the "
-		"response,\n"
-		"and null if no delivery failure is known.\n\n"
-		"Operators also see held retries and possible repeats. If the outcome is or was\n"
-		"unknown, they see what OP sent. Credentials are masked, also in --response.\n",
+		"Operators also see held retries, possible repeats and an unknown write's\n"
+		"request. Credentials are masked, also in --response.\n",
 	.options = show_options,
 	.option_count = sizeof(show_options) / sizeof(show_options[0]),
 	.operands_min = 1,
@@ -390,11 +383,9 @@ static const struct command command_cancel = {
 	.name = "op cancel",
 	.summary = "cancels an operation that has not been sent",
 	.usage = "OP [--no-retry] --why TEXT [--json]",
-	.text = "Only an operation that is queued or awaiting approval can be cancelled. For an\n"
-		"unknown operation, check the outcome at the upstream and use op resolve.\n\n"
-		"If the gateway is finishing an unknown write, this stops it from sending that\n"
-		"write. The outcome stays unknown, and an attempt in flight may still succeed. It\n"
-		"does the same for any other write that it would resend, but then exits with 1.\n\n"
+	.text = "It must be queued or awaiting approval. For an unknown write, this only stops\n"
+		"the gateway's resends, and exits 1 unless the write was being finished. Check\n"
+		"its outcome at the upstream, and use op resolve.\n\n"
 		"With a business key, a retry that is waiting gets 403, and a later one\n"
 		"is a new write. --no-retry blocks those too, until op repeat --free-key.\n",
 	.options = cancel_options,
@@ -423,10 +414,9 @@ static const struct command command_send = {
 	.name = "op send",
 	.summary = "sends a background write that has left its queue",
 	.usage = "OP --why TEXT [--json]",
-	.text = "A write leaves its queue after a 401, or if a probe proves it absent\n"
-		"after op release or after the gateway has stopped sending it. This queues the\n"
-		"stored request again, with its approval and credential. Only its client's retry\n"
-		"can bring a new credential.\n\n"
+	.text = "A write leaves its queue after a 401, or if it proves absent once the gateway\n"
+		"has stopped sending it. This queues it again, with its approval and its old\n"
+		"credential.\n\n"
 		"Check first that the client has not made the write under another key, and that\n"
 		"it would not undo a later write.\n",
 	.options = send_options,
@@ -453,9 +443,8 @@ static const struct command command_dismiss = {
 	.name = "op dismiss",
 	.summary = "takes a write that ended unmade off the list for operators",
 	.usage = "OP --why TEXT [--json]",
-	.text = "op list --needs-operator shows a background write that failed or was cancelled\n"
-		"by the gateway, because its client may not know. This ends that entry. It sends\n"
-		"nothing, and does not change what a retry gets.\n",
+	.text = "A background write that failed or was cancelled is listed because its client may\n"
+		"not know. Dismissing it sends nothing, and does not change what a retry gets.\n",
 	.options = dismiss_options,
 	.option_count = sizeof(dismiss_options) / sizeof(dismiss_options[0]),
 	.operands_min = 1,
@@ -544,10 +533,8 @@ static const struct command command_locks = {
 	.name = "op locks",
 	.summary = "lists locks with their owners and wait queues",
 	.usage = "[--held] [--waiting] [--limit N] [--cursor CURSOR] [--json]",
-	.text = "An operation owns its lock while it is running or unknown. Taken locks are "
-		"listed\n"
-		"first. FENCE is the fencing token, which counts acquisitions; VERSION counts\n"
-		"successful owners. With both --held and --waiting, a lock must match both.\n",
+	.text = "An operation owns its lock while it is running or unknown. FENCE is the fencing\n"
+		"token, which counts acquisitions. VERSION counts successful owners.\n",
 	.options = locks_options,
 	.option_count = sizeof(locks_options) / sizeof(locks_options[0]),
 	.run = run_locks,
@@ -606,10 +593,9 @@ static const struct command command_runs = {
 	.name = "op runs",
 	.summary = "lists agent runs, newest first",
 	.usage = "[--limit N] [--cursor CURSOR] [--json]",
-	.text = "Each MCP connection and each counterfoil run is a run. Pass its id to\n"
-		"op list --run or audit show --run.\n"
-		"A run is interrupted if the gateway stopped before it ended.\n"
-		"A proxy client's run is unreported until run --gateway reports its end.\n",
+	.text = "Each MCP connection and each counterfoil run is a run. Pass its ID to op list\n"
+		"--run or audit show --run. A run is interrupted if the gateway stopped first,\n"
+		"and unreported until run --gateway reports its end.\n",
 	.options = runs_options,
 	.option_count = sizeof(runs_options) / sizeof(runs_options[0]),
 	.run = run_runs,

@@ -580,22 +580,15 @@ const struct command command_op_explain = {
 	.name = "op explain",
 	.summary = "shows who requested a write and how often it was forwarded",
 	.usage = "QUERY [--account ACCOUNT] [--responses] [--proof FILE] [--json]",
-	.text = "QUERY is an operation ID, short ID, idempotency key, upstream resource ID,\n"
-		"upstream idempotency key, business key (separate its parts with commas) or the\n"
-		"value of a searchable field. Purged operations are found in the audit log, by\n"
-		"full ID, idempotency key or resource ID. The exit status is 1 if nothing "
-		"matches.\n\n"
-		"A terminal gets the verdict and a short timeline, on one screen. A pipe gets\n"
-		"every request and its sender, the idempotency key, fingerprint, approvals and\n"
-		"result of each match.\n\n"
-		"Unless QUERY is an ID or idempotency key, an operator's search also reads the\n"
-		"newest 10,000 stored responses for QUERY as a whole word, and their paths for\n"
-		"it as a whole segment; with --json, only if nothing else matches. Masked values\n"
-		"never match. A search by ID or idempotency key also lists identical requests.\n\n"
-		"--proof waits for the next checkpoint and writes the decrypted audit entries\n"
-		"with their inclusion proofs, and each operation's summary, amount and business\n"
-		"key. It discloses no other entry. Check the file with\n"
-		"counterfoil audit verify --proof FILE --vkey KEY.\n",
+	.text = "QUERY is an operation ID, idempotency key, upstream resource ID or idempotency\n"
+		"key, business key (with commas between its parts) or searchable value. For other\n"
+		"text, an operator's search also reads the newest 10,000 stored responses and\n"
+		"their paths. Purged operations are found in the audit log, by full ID,\n"
+		"idempotency key or resource ID. The exit status is 1 if nothing matches.\n\n"
+		"A terminal gets the verdict and a short timeline. A pipe gets every request.\n\n"
+		"--proof writes the decrypted audit entries with their inclusion proofs, and each\n"
+		"operation's summary, amount and business key. It discloses no other entry. Check\n"
+		"the file with counterfoil audit verify --proof FILE --vkey KEY.\n",
 	.options = options,
 	.option_count = sizeof(options) / sizeof(options[0]),
 	.operands_min = 1,

@@ -10,8 +10,8 @@ enum { OUTPUT_MAX = 1024 * 1024, TARGET_MAX = 128 };
 
 static const struct command_option options[] = {
 	{"--header", "LINE",
-	 "for a completed operation, a header such as the client's credential:\n"
-	 "\"Name: value\"; @FILE reads one per line, @- from standard input",
+	 "a header for a completed OP, \"Name: value\"; @FILE reads\n"
+	 "one per line, @- from standard input",
 	 .is_list = true, .letter = 'H'},
 	ADMIN_OPTIONS};
 
@@ -131,14 +131,10 @@ const struct command command_op_probe = {
 	.name = "op probe",
 	.summary = "runs an operation's probe once and explains the verdict",
 	.usage = "OP [--header LINE]... [--json]",
-	.text = "The verdict is found, absent or inconclusive, with the reason and the field that\n"
-		"caused it. The operation does not change and the write is not sent. If the probe\n"
-		"cannot run, the verdict is skipped and the exit status is 1.\n"
-		"\n"
-		"OP is unknown or completed. A completed one tests the probe against the real "
-		"API:\n"
-		"the exit status is 0 only if it is found. Its request is no longer stored, so\n"
-		"pass the client's credential with --header, unless the gateway stores one.\n",
+	.text = "The verdict is found, absent or inconclusive. Nothing changes, and the write is\n"
+		"not sent. A probe that cannot run is skipped, with exit status 1.\n\n"
+		"Give a completed OP to test the probe: the exit status is 0 only if it is found.\n"
+		"Pass the client's credential with --header, unless the gateway stores one.\n",
 	.options = options,
 	.option_count = sizeof(options) / sizeof(options[0]),
 	.operands_min = 1,

@@ -156,12 +156,10 @@ static const struct command command_check = {
 	.name = "config check",
 	.summary = "checks a configuration file",
 	.usage = "FILE [--json] [--profile]",
-	.text = "Reports every error in FILE with its line, column and fix, and exits with status "
-		"2\n"
-		"if there are any. Also loads the certificates and keys that FILE names. Warnings\n"
-		"about risky settings do not change the exit status. A file with neither "
-		"`version`\n"
-		"nor a url for the upstream `default` is checked as a profile.\n",
+	.text = "Reports every error with its line, column and fix, and then exits 2. Warnings do\n"
+		"not change the exit status. It also loads the certificates and keys that FILE\n"
+		"names. A file with neither `version` nor a url for the upstream `default` is\n"
+		"checked as a profile.\n",
 	.options = check_options,
 	.option_count = sizeof(check_options) / sizeof(check_options[0]),
 	.operands_min = 1,
@@ -218,8 +216,7 @@ static const struct command command_example = {
 	.name = "config example",
 	.summary = "prints a commented configuration with every setting",
 	.usage = "[--starter]",
-	.text = "Both forms protect every write that has an idempotency key. The starter's\n"
-		"comments show a business key, and how to recover from a lost response.\n",
+	.text = "Both forms protect every write that has an idempotency key.\n",
 	.options = example_options,
 	.option_count = sizeof(example_options) / sizeof(example_options[0]),
 	.run = run_example,
@@ -235,8 +232,7 @@ static const struct command command_schema_of_config = {
 	.name = "config schema",
 	.summary = "prints the JSON Schema of a configuration, for editors",
 	.usage = "",
-	.text = "For completion and inline help in an editor, save the schema next to the\n"
-		"configuration and start the configuration with this line:\n"
+	.text = "Save it beside the configuration, and start that with this line:\n"
 		"  # yaml-language-server: $schema=counterfoil.schema.json\n"
 		"Unlike `config check`, the schema does not detect conflicts between settings.\n",
 	.run = run_schema,

@@ -29,8 +29,6 @@ const struct command command_demo = {
 	.name = "demo",
 	.summary = "shows a duplicate payment, first without and then with the gateway",
 	.usage = "",
-	.text = "Starts a sandbox API whose first response is late, and pays one invoice with\n"
-		"curl --retry: directly, and then under counterfoil run with a file.\n"
-		"It needs curl, uses no account or network, and deletes its file and store.\n",
+	.text = "It needs curl, uses no account or network, and deletes its file and store.\n",
 	.run = run,
 };

@@ -342,13 +342,11 @@ const struct command command_run_agent = {
 	.usage = "[--config FILE] [OPTIONS] -- COMMAND [ARGUMENTS]",
 	.text = "  counterfoil run -- ./agent\n"
 		"  counterfoil run --profile gitea=git.example.com -- ./agent\n\n"
-		"Each write that the file declares is sent once per business key or\n"
-		"idempotency key. A retry gets the stored response. By default, other writes are\n"
-		"only recorded. `counterfoil init` writes such a file. Without a file, only\n"
-		"--profile protects writes; a run with neither lists the command's hosts.\n\n"
+		"Each write that the file declares is sent once, and a retry gets the stored\n"
+		"response. By default, other writes are only recorded. `counterfoil init` writes\n"
+		"the file. Without a file or --profile, the run only lists the command's hosts.\n\n"
 		"The command must obey HTTPS_PROXY, or run on Node.js, Python or Java. It must\n"
-		"not pin certificates. Only the hosts of the file and options are "
-		"decrypted.\n\n"
+		"not pin certificates. Only the hosts of the file and options are decrypted.\n\n"
 		"A report goes to stderr. The exit status is the command's, or 126 if it cannot\n"
 		"be executed and 127 if it is not found. A local run then waits for the writes\n"
 		"that the gateway is finishing, and exits 1 instead of 0 if one was not made.\n",

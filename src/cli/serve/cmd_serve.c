@@ -243,19 +243,17 @@ const struct command command_serve = {
 	.summary = "runs the gateway",
 	.usage = "--config FILE [OPTIONS] | --upstream URL [OPTIONS]",
 	.text = "  counterfoil serve --config counterfoil.yaml --proxy 127.0.0.1:8082\n\n"
-		"Each write that the file declares is sent once per business key or\n"
-		"idempotency key. By default, clients need an API key: see `counterfoil key`.\n"
-		"Options override the file, and sockets from systemd override both.\n\n"
+		"Each write that the file declares is sent once. By default, clients need an API\n"
+		"key: see `counterfoil key`. Options override the file, and sockets from systemd\n"
+		"override both.\n\n"
 		"With --upstream and no file, each write is sent once per Idempotency-Key, and\n"
-		"clients need no API key. A write without that header is sent every time.\n"
-		"The store is in COUNTERFOIL_DATA, or in ./counterfoil-data if that exists or\n"
-		"the port is 0. Otherwise each user has one for each listening address. Only\n"
-		"--data opens a store that has live writes for another URL.\n\n"
+		"clients need no API key. A write without that header is sent every time. The\n"
+		"store is in COUNTERFOIL_DATA, or in ./counterfoil-data if that exists or the\n"
+		"port is 0. Otherwise each user has one for each listening address.\n\n"
 		"Prints the listeners' addresses, and then logs JSON lines to stderr. A terminal\n"
 		"also gets a console sign-in link, which works once within an hour.\n\n"
 		"SIGHUP reloads the file, unless it is invalid. SIGTERM finishes the requests in\n"
-		"flight and exits 0. A balancer that checks /readyz first gets time to move "
-		"away.\n",
+		"flight and exits 0.\n",
 	.options = options,
 	.option_count = sizeof(options) / sizeof(options[0]),
 	.run = run,

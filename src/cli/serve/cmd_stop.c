@@ -34,12 +34,9 @@ const struct command command_stop = {
 	.name = "stop",
 	.summary = "stops the background gateway of run and mcp",
 	.usage = "[--data DIR] [--config FILE]",
-	.text = "Use it before you copy or cache the data directory. It waits up to 40 seconds "
-		"for\n"
-		"runs, MCP servers and writes in flight, and then for the gateway to exit. It "
-		"also\n"
-		"exits 0 if no gateway is running. It never stops counterfoil serve.\n"
-		"An open console does not delay it.\n",
+	.text = "Use it before you copy or cache the data directory. It waits up to 40 seconds\n"
+		"for runs, MCP servers and writes in flight. It also exits 0 if no gateway is\n"
+		"running. It never stops counterfoil serve.\n",
 	.options = options,
 	.option_count = sizeof(options) / sizeof(options[0]),
 	.run = run,

@@ -24,7 +24,7 @@ static const struct setting listener_rows[] = {
 	 .default_value = SETTINGS_DEFAULT_LISTEN,
 	 .needs_restart = true,
 	 .help = "Address of the data listener, which clients connect to. Port 0 picks a free "
-		 "port, printed on the first line of output."},
+		 "port."},
 	{.name = "admin",
 	 .kind = KIND_ADDRESS,
 	 .at = IN(admin),
@@ -47,8 +47,8 @@ static const struct setting listener_rows[] = {
 	 .default_value = "sqlite",
 	 .needs_restart = true,
 	 .help = "Storage engine: `sqlite`, in the data directory, or a libpq URL such as "
-		 "postgresql://USER@HOST/DATABASE. Several gateways can share a PostgreSQL "
-		 "database; each needs the same master_key and its own data directory."},
+		 "postgresql://USER@HOST/DATABASE. Gateways that share a database need the same "
+		 "master_key."},
 	{.name = "store_lease",
 	 .kind = KIND_DURATION,
 	 .at = IN(store_lease_ms),
@@ -72,8 +72,7 @@ static const struct setting listener_rows[] = {
 	 .needs_restart = true,
 	 .help = "Application names or replication slots of PostgreSQL archivers and read replicas "
 		 "that never become the primary, so they may be asynchronous. `*` matches any "
-		 "text. The default names of "
-		 "pg_basebackup, pg_receivewal and Barman need no entry."},
+		 "text."},
 	{.name = "threads",
 	 .kind = KIND_THREADS,
 	 .at = IN(threads),
@@ -174,8 +173,8 @@ static const struct setting general_rows[] = {
 	 .at = IN(accounts.jwt.jwks),
 	 .example = "https://id.example.com/.well-known/jwks.json",
 	 .help = "File or URL of the issuer's JSON Web Key Set. A file is reloaded when it "
-		 "changes. A URL is fetched periodically and must be https, except on loopback. "
-		 "If loading fails, the last valid set stays in use."},
+		 "changes. A URL must be https, except on loopback. If loading fails, the last "
+		 "valid set stays in use."},
 	{.name = "accounts.jwt.ca_file",
 	 .kind = KIND_PATH,
 	 .at = IN(accounts.jwt.ca_file),
@@ -186,8 +185,8 @@ static const struct setting general_rows[] = {
 	 .at = IN(accounts.jwt.refresh_ms),
 	 .default_value = "10m",
 	 .range = "1s to 24h",
-	 .help = "How often the JWKS URL is fetched. A JWT with an unknown signing key triggers an "
-		 "earlier fetch and waits for it."},
+	 .help = "How often the JWKS URL is fetched. An unknown signing key triggers an earlier "
+		 "fetch."},
 	{.name = "accounts.jwt.issuer",
 	 .kind = KIND_TEXT,
 	 .at = IN(accounts.jwt.issuer),
@@ -197,8 +196,7 @@ static const struct setting general_rows[] = {
 	 .kind = KIND_TEXT,
 	 .at = IN(accounts.jwt.audience),
 	 .example = "counterfoil",
-	 .help = "Value that the audience claim must equal or contain. JWTs issued for other "
-		 "services are rejected."},
+	 .help = "Value that the audience claim must equal or contain."},
 	{.name = "accounts.jwt.audience_claim",
 	 .kind = KIND_TEXT,
 	 .at = IN(accounts.jwt.audience_claim),
@@ -252,10 +250,9 @@ static const struct setting general_rows[] = {
 	 .kind = KIND_TEXT,
 	 .at = IN(auth.check.get),
 	 .example = "/v1/me",
-	 .help = "Upstream path that checks whether a caller's credential is still valid (2xx) "
-		 "or not (401 or 403). The gateway requests it with the caller's credential "
-		 "before a replay or a status API response. First writes are not checked, "
-		 "because the upstream authenticates them."},
+	 .help = "Upstream path that says whether a caller's credential is still valid (2xx) or "
+		 "not (401 or 403). The gateway requests it before a replay or a status API "
+		 "response."},
 	{.name = "auth.check.cache",
 	 .kind = KIND_DURATION,
 	 .at = IN(auth.check.cache_ms),
@@ -303,24 +300,23 @@ static const struct setting general_rows[] = {
 	 .default_value = "24h",
 	 .range = "100ms to forever",
 	 .help = "How long a finished operation is stored and replayed. A business key lasts for "
-		 "unique.for instead. A write with an unknown outcome keeps its business key or "
-		 "idempotency key until it is resolved. A write that never executed also expires "
-		 "if its client does not retry."},
+		 "unique.for instead. An unknown write is kept until it is resolved."},
 	{.name = "tokens.tombstones",
 	 .kind = KIND_DURATION,
 	 .at = IN(tokens.tombstones_ms),
 	 .default_value = "30d",
 	 .range = "0s to forever",
 	 .help = "How long an idempotency key is still rejected after its retention ends, so that "
-		 "a late retry cannot execute again. With 0s it is reusable as soon as its "
-		 "operation is purged."},
+		 "a late retry cannot execute again."},
 	{.name = "tokens.max_wait",
 	 .is_harmless = true,
 	 .kind = KIND_DURATION,
 	 .at = IN(tokens.max_wait_ms),
 	 .default_value = "60s",
 	 .range = "0s to 10m",
-	 .help = "Maximum time that a request can wait for a result, as with `Prefer: wait=N`."},
+	 .help = "Longest wait for an earlier request, an approval or a queue, as with `Prefer: "
+		 "wait=N`. It does not limit the wait for the upstream's response to the request "
+		 "itself; the upstream's timeout does."},
 	{.name = "tokens.max_waiters",
 	 .kind = KIND_COUNT,
 	 .at = IN(tokens.max_waiters),
@@ -345,9 +341,8 @@ static const struct setting general_rows[] = {
 	 .at = IN(old_keys),
 	 .default_value = "check",
 	 .range = "check | own | ignore",
-	 .help = "Business keys, locks and budgets from `serve`, or from a very old store, "
-		 "belong to no project. With `own`, a background gateway counts them as this "
-		 "file's. With `ignore`, it does not. With `check`, it looks at where each write "
+	 .help = "Whether a background gateway counts the business keys, locks and budgets of "
+		 "`serve` or a very old store as this file's. `check` decides by where each write "
 		 "went, and rejects a request if that is unclear."},
 	{.name = "reads",
 	 .is_harmless = true,
@@ -371,18 +366,16 @@ static const struct setting general_rows[] = {
 	 .default_value = "[]",
 	 .example = "[/events]",
 	 .help = "Paths at which WebSockets are allowed. No rule applies to their messages. A path "
-		 "must be listed if there is a rule to bypass: an action, a stored credential, an "
-		 "API key's list of actions or `undeclared: deny`. An upstream with a stored "
-		 "credential has no WebSockets."},
+		 "must be listed if it could bypass a rule, such as an action or `undeclared: "
+		 "deny`. An upstream with a stored credential has no WebSockets."},
 	{.name = "client_mode",
 	 .kind = KIND_CHOICE,
 	 .at = IN(client_mode),
 	 .default_value = "transparent",
 	 .range = "auto | native | transparent",
-	 .help = "How the gateway responds to clients. `native` uses its own status codes and "
-		 "problem documents. With `transparent`, a duplicate waits for the first result, "
-		 "an unsent request never gets a 2xx, and upstream errors are relayed. `auto` is "
-		 "transparent for recognised vendor SDKs and native otherwise."},
+	 .help = "`native` answers a pending write with the gateway's own statuses, such as 202. "
+		 "`transparent` waits for the result, relays upstream errors and never gives an "
+		 "unsent request a 2xx. `auto` is transparent only for recognised SDKs."},
 	{.name = "error_format",
 	 .is_harmless = true,
 	 .kind = KIND_CHOICE,
@@ -405,10 +398,8 @@ static const struct setting general_rows[] = {
 	 .at = IN(statuses.unknown),
 	 .default_value = "[408, 500, 502, 503, 504]",
 	 .range = "300 to 599",
-	 .help = "Upstream statuses after which the outcome is unknown. The request is resent only "
-		 "when downstream_key, a natural action or a probe makes that safe. Unregistered "
-		 "5xx statuses, such as 520 to 530, are treated like 500. 503 is unknown unless "
-		 "another list has it."},
+	 .help = "Upstream statuses after which the outcome is unknown. Unregistered 5xx statuses, "
+		 "such as 520, are treated like 500. 503 is unknown unless another list has it."},
 	{.name = "statuses.completed",
 	 .kind = KIND_STATUSES,
 	 .at = IN(statuses.completed),
@@ -463,8 +454,7 @@ static const struct setting general_rows[] = {
 	 .at = IN(notify.url),
 	 .example = "https://chat.example.com/hooks/approvals",
 	 .help = "Where notifications are posted: your own webhook, a Slack incoming webhook or an "
-		 "ntfy topic. Deliveries are retried with backoff. A notification does not "
-		 "authorize its receiver to approve or resolve."},
+		 "ntfy topic. Deliveries are retried with backoff."},
 	{.name = "notify.format",
 	 .kind = KIND_CHOICE,
 	 .at = IN(notify.format),
@@ -620,14 +610,13 @@ static const struct setting general_rows[] = {
 	 .at = IN(master_key.credential),
 	 .example = "counterfoil-master",
 	 .help = "Name of a systemd credential (LoadCredentialEncrypted=) that contains the master "
-		 "key. An alternative to master_key.file."},
+		 "key, in place of master_key.file."},
 	{.name = "master_key.passphrase_file",
 	 .kind = KIND_PATH,
 	 .at = IN(master_key.passphrase_file),
 	 .example = "/run/secrets/counterfoil-passphrase",
 	 .help = "File with a passphrase of at least 12 bytes, from which the master key is "
-		 "derived with Argon2id. It must be readable at start-up and on reload. An "
-		 "alternative to master_key.file."},
+		 "derived with Argon2id. It is read at start-up and on reload."},
 
 	{.name = "audit.origin",
 	 .kind = KIND_TEXT,
@@ -643,8 +632,7 @@ static const struct setting general_rows[] = {
 	 .default_value = "1000",
 	 .range = "1 to 1000000",
 	 .needs_restart = true,
-	 .help = "Sign a checkpoint after this many new audit entries, at most once a second "
-		 "under load."},
+	 .help = "Sign a checkpoint after this many new audit entries."},
 	{.name = "audit.checkpoint_interval",
 	 .kind = KIND_DURATION,
 	 .at = IN(audit.checkpoint_interval_ms),
@@ -660,10 +648,9 @@ static const struct setting general_rows[] = {
 	 .example = "[/mnt/elsewhere/counterfoil, https://anchor.example.com/counterfoil]",
 	 .needs_restart = true,
 	 .help = "Directories and URLs that receive a copy of each checkpoint. Use storage that "
-		 "this machine's owner cannot rewrite, and do not share it between gateways. A "
-		 "URL receives PUT requests for checkpoint and checkpoints/SIZE, and must be "
-		 "https except on loopback. The gateway does not start from a data directory "
-		 "older than its anchors."},
+		 "this machine's owner cannot rewrite, and do not share it between gateways. A URL "
+		 "must be https except on loopback. The gateway does not start from a data "
+		 "directory older than its anchors."},
 	{.name = "audit.witnesses",
 	 .kind = KIND_WITNESSES,
 	 .at = IN(audit.witnesses),
@@ -672,8 +659,7 @@ static const struct setting general_rows[] = {
 	 .needs_restart = true,
 	 .help = "Witnesses (c2sp.org/tlog-witness) that cosign each checkpoint after verifying "
 		 "that the log is append-only. Each entry is the base URL for /add-checkpoint, a "
-		 "space and the witness's public key. Unreachable witnesses are retried in the "
-		 "background."},
+		 "space and the witness's public key."},
 
 	{.name = "audit.rotate",
 	 .kind = KIND_DURATION,

@@ -286,8 +286,7 @@ const struct setting setting_action_rows[] = {
 	 .at = IN_ACTION(rules.unique_by),
 	 .example = "[project, source_event_id]",
 	 .is_required = true,
-	 .help = "The fields that form the business key. With [invoice_id], each invoice is paid "
-		 "once, whatever the idempotency key. It takes names, JSON pointers and "
+	 .help = "The fields that form the business key. It takes names, JSON pointers and "
 		 "header:NAME. A request that lacks one is rejected."},
 	{.name = ACTION_PREFIX "unique.for",
 	 .is_harmless = true,
@@ -296,16 +295,14 @@ const struct setting setting_action_rows[] = {
 	 .default_value = "30d",
 	 .range = "1s to forever",
 	 .help = "How long a business key stays reserved. After that it can execute again. With "
-		 "per: content there is no default, and every identical request is replayed for "
-		 "this long, even an intended one."},
+		 "per: content there is no default, and it also stops an intended repeat."},
 	{.name = ACTION_PREFIX "unique.scope",
 	 .kind = KIND_CHOICE,
 	 .at = IN_ACTION(rules.unique_scope),
 	 .example = "global",
 	 .range = "account | global",
 	 .help = "With `account`, each account has its own business keys. With `global`, the "
-		 "default, all accounts share them, and another account's duplicate is rejected "
-		 "without revealing the original. With unique.per, it is always `account`."},
+		 "default, all accounts share them. With unique.per, it is always `account`."},
 	{.name = ACTION_PREFIX "unique.ignore_case",
 	 .is_harmless = true,
 	 .kind = KIND_SELECTION,
@@ -445,9 +442,8 @@ const struct setting setting_action_rows[] = {
 	 .is_required = true,
 	 .is_for_routes = true,
 	 .help = "A GET that finds a write whose outcome is unknown, such as "
-		 "/payments?invoice={invoice_id}. Placeholders are {name} for a field or route "
-		 "parameter, {/json/pointer}, {token} for the idempotency key, {downstream_key} "
-		 "and {operation}."},
+		 "/payments?invoice={invoice_id}. See docs/reference/probes.md for the "
+		 "placeholders."},
 	{.name = ACTION_PREFIX "probe.found.status",
 	 .kind = KIND_STATUS,
 	 .at = IN_ACTION(action.probe.found),
@@ -546,9 +542,9 @@ const struct setting setting_action_rows[] = {
 	 .example = "\"/v1/payments?invoice={invoice_id}\"",
 	 .is_required = true,
 	 .is_for_routes = true,
-	 .help = "Path and query of a GET request that checks, before sending, whether the "
-		 "resource already exists. Takes the placeholders of probe.get except "
-		 "{downstream_key} and {operation}. Requires unique."},
+	 .help = "A GET that checks, before sending, whether the resource already exists. Takes "
+		 "the placeholders of probe.get except {downstream_key} and {operation}. Requires "
+		 "unique."},
 	{.name = ACTION_PREFIX "lookup.found.status",
 	 .kind = KIND_STATUS,
 	 .at = IN_ACTION(action.lookup.found),
@@ -556,7 +552,7 @@ const struct setting setting_action_rows[] = {
 	 .example = "200",
 	 .is_required = true,
 	 .is_for_routes = true,
-	 .help = "Statuses of a lookup response that can contain the resource."},
+	 .help = "Like probe.found.status, for the lookup."},
 	{.name = ACTION_PREFIX "lookup.found.at",
 	 .kind = KIND_ANSWER,
 	 .at = IN_ACTION(action.lookup.found_at),
@@ -578,8 +574,7 @@ const struct setting setting_action_rows[] = {
 	 .default_value = "200",
 	 .range = "200 to 299",
 	 .example = "201",
-	 .help = "Status returned to the caller, and in replays, when the lookup finds the "
-		 "resource."},
+	 .help = "Like probe.found.as, for the lookup."},
 	{.name = ACTION_PREFIX "lookup.absent.status",
 	 .kind = KIND_STATUS,
 	 .at = IN_ACTION(action.lookup.absent),
@@ -587,7 +582,7 @@ const struct setting setting_action_rows[] = {
 	 .example = "[200, 404]",
 	 .is_required = true,
 	 .is_for_routes = true,
-	 .help = "Statuses of a lookup response that can prove the resource does not exist."},
+	 .help = "Like probe.absent.status, for the lookup."},
 	{.name = ACTION_PREFIX "lookup.absent.empty",
 	 .kind = KIND_ANSWER,
 	 .at = IN_ACTION(action.lookup.absent_empty),
@@ -608,7 +603,7 @@ const struct setting setting_action_rows[] = {
 	 .at = IN_ACTION(action.lookup.timeout_ms),
 	 .default_value = "10s",
 	 .range = "10ms to 5m",
-	 .help = "Timeout for one lookup."},
+	 .help = "Like probe.timeout, for the lookup."},
 
 	{.name = ACTION_PREFIX "job.state",
 	 .kind = KIND_ANSWER,

@@ -10,8 +10,7 @@ const struct setting setting_marker_rows[] = {
 	 .example = "/body",
 	 .is_required = true,
 	 .help = "JSON pointer to the place where the gateway writes a value unique to the "
-		 "operation, so that a probe can recognise the result. A request that has no room "
-		 "for it, or is signed, is forwarded unchanged."},
+		 "operation, so that a probe can recognise the result."},
 	{.name = ACTION_PREFIX "marker.in",
 	 .kind = KIND_CHOICE,
 	 .at = IN_ACTION(marker.place),
@@ -91,9 +90,7 @@ const struct setting setting_marker_rows[] = {
 	 .kind = KIND_BOOL,
 	 .at = IN_ACTION(marker.null_if_empty),
 	 .default_value = "false",
-	 .help = "Declares that the API returns null for a missing text. A text that contains only "
-		 "the "
-		 "marker then reads back as null instead of an empty string."},
+	 .help = "A text that has only the marker reads back as null, not as an empty string."},
 
 	{.name = ACTION_PREFIX "probe.prefer",
 	 .kind = KIND_QUESTION,
@@ -106,17 +103,16 @@ const struct setting setting_marker_rows[] = {
 	 .kind = KIND_STRINGS,
 	 .at = offsetof(struct action_draft, rules.probe_command),
 	 .example = "[./find-payment]",
-	 .help = "A program and its arguments, in place of a request and its statuses. It runs in "
-		 "this file's directory, reads the write as JSON, and prints `{\"found\": false}` "
-		 "or `{\"found\": true, \"response\": BODY}`."},
+	 .help = "A program and its arguments, in place of a request and its statuses. It reads "
+		 "the write as JSON, and prints `{\"found\": false}` or `{\"found\": true, "
+		 "\"response\": BODY}`."},
 	{.name = ACTION_PREFIX "probe.values",
 	 .kind = KIND_PATTERNS,
 	 .at = IN_ACTION(probe.values),
 	 .example = "'[A-Z0-9-]{1,64}'",
 	 .help = "The values that the search is known to find. An empty result counts as absent "
-		 "only if every searched value matches in full; for a command, every value of "
-		 "unique.by. A mapping must list exactly those, and there '.*' allows any value. "
-		 "Setting it also drops hits that are stored results of other business keys."},
+		 "only if every searched value matches in full. For a command, those are the "
+		 "values of unique.by."},
 	{.name = ACTION_PREFIX "probe.post",
 	 .kind = KIND_QUESTION,
 	 .at = IN_ACTION(probe.post),
@@ -188,14 +184,13 @@ const struct setting setting_marker_rows[] = {
 	 .kind = KIND_POINTER,
 	 .at = IN_ACTION(probe.scan.created),
 	 .example = "/created_at",
-	 .help = "JSON pointer to an item's creation time. It tells the original from a copy. The "
-		 "scan of a newest_first list stops at items older than the write."},
+	 .help = "JSON pointer to an item's creation time. It tells the original from a copy."},
 	{.name = ACTION_PREFIX "probe.scan.updated",
 	 .kind = KIND_POINTER,
 	 .at = IN_ACTION(probe.scan.updated),
 	 .example = "/updated_at",
-	 .help = "JSON pointer to the time of an item's last change. An edited item from the time "
-		 "of the write may have lost its marker, so it makes absence inconclusive."},
+	 .help = "JSON pointer to the time of an item's last change. An edited item may have lost "
+		 "its marker."},
 	{.name = ACTION_PREFIX "probe.scan.order",
 	 .kind = KIND_CHOICE,
 	 .at = IN_ACTION(probe.scan.order),
@@ -236,9 +231,8 @@ const struct setting setting_marker_rows[] = {
 	 .kind = KIND_PART,
 	 .at = IN_ACTION(probe.scan.size_parameter),
 	 .example = "limit",
-	 .help = "Query parameter, or JSON pointer into probe.with, that takes the page size. With "
-		 "page numbers, the gateway varies it so that pages overlap and no item is "
-		 "skipped."},
+	 .help = "Query parameter, or JSON pointer into probe.with, that takes the page size. The "
+		 "gateway varies it so that pages overlap."},
 	{.name = ACTION_PREFIX "probe.scan.size",
 	 .kind = KIND_COUNT,
 	 .at = IN_ACTION(probe.scan.size),

@@ -14,8 +14,8 @@ const struct setting setting_matching_rows[] = {
 	 .at = IN_ACTION(action.mutation),
 	 .example = "issueCreate",
 	 .help = "GraphQL mutation that the action matches on its route, under any alias. Fields "
-		 "and rules then refer to the mutation's arguments. A request that might run it "
-		 "in a batch, beside another mutation or as a persisted query is rejected."},
+		 "and rules then refer to the mutation's arguments. It is rejected in a batch, "
+		 "beside another mutation or as a persisted query."},
 	{.name = ACTION_PREFIX "operation",
 	 .is_harmless = true,
 	 .kind = KIND_TEXT,
@@ -30,9 +30,8 @@ const struct setting setting_matching_rows[] = {
 	 .range = "refuse | forward",
 	 .example = "refuse",
 	 .help = "What to do with a request whose path, size or body the action cannot accept. "
-		 "`refuse`, the default, rejects it. `forward` handles it as an undeclared write. "
-		 "It is still rejected with `undeclared: deny`, or if it would escape a rule such "
-		 "as unique or approval."},
+		 "`refuse` is the default. `forward` handles it as an undeclared write, unless it "
+		 "would escape a rule such as unique or approval."},
 	{.name = ACTION_PREFIX "token.header",
 	 .kind = KIND_HEADER,
 	 .at = IN_ACTION(action.token_header),
@@ -53,21 +52,18 @@ const struct setting setting_matching_rows[] = {
 	 .at = IN_ACTION(rules.unique_per),
 	 .range = "task | content",
 	 .example = "task",
-	 .help = "`task` sends the write once for each task, such as one pull request for `run "
-		 "--task issue-49`. With unique.by, it is sent once for each task and value. "
-		 "`content` is for a write without an ID: an identical request is a retry until a "
-		 "client has been given the result."},
+	 .help = "`task` sends the write once for each task and value of unique.by. `content` is "
+		 "for a write without an ID: an identical request is a retry until a client has "
+		 "the result."},
 	{.name = ACTION_PREFIX "unique.hold",
 	 .is_harmless = true,
 	 .kind = KIND_DURATION,
 	 .at = IN_ACTION(action.unique.hold_ms),
 	 .range = "0s to 365d",
 	 .example = "0s",
-	 .help = "With per: content, how long a write with an unknown outcome holds its retries. "
-		 "A later retry is sent, and can make the write twice. Without this setting, "
-		 "retries are held for unique.for, or else until the write is resolved. It cannot "
-		 "be combined with lock, budget, job, the outbox or downstream_key, nor with probe "
-		 "unless unique.confirm is true."},
+	 .help = "With per: content, how long a write with an unknown outcome holds its retries. A "
+		 "later retry is sent, and can make the write twice. The default is unique.for, or "
+		 "else until the write is resolved."},
 	{.name = ACTION_PREFIX "unique.confirm",
 	 .is_harmless = true,
 	 .kind = KIND_BOOL,
@@ -96,10 +92,9 @@ const struct setting setting_matching_rows[] = {
 	 .at = IN_ACTION(action.finish_ms),
 	 .range = "10ms to 365d",
 	 .example = "10m",
-	 .help = "For this long after a write's first attempt, the gateway itself sends it again "
-		 "whenever its probe proves it absent, even if the client has gone on. The write "
-		 "then comes late, so do not use this if a later write may undo it. Requires "
-		 "route, unique and a probe that can prove absence."},
+	 .help = "For this long after the first send, the gateway itself resends a write that its "
+		 "probe proves absent. Do not use this if the late write could undo a later one. "
+		 "Requires route, unique and a probe that can prove absence."},
 	{.name = ACTION_PREFIX "caps",
 	 .kind = KIND_CAPS,
 	 .at = IN_ACTION(rules.caps),
@@ -148,9 +143,8 @@ const struct setting setting_matching_rows[] = {
 	 .kind = KIND_CONDITIONS,
 	 .at = IN_ACTION(action.response.succeeded_when),
 	 .example = "[{status: 201, at: /id}]",
-	 .help = "What a success looks like, as in [{status: 201, at: /id}]. A response below 400 "
-		 "that matches no condition, such as a maintenance page, leaves the outcome "
-		 "unknown. The syntax is that of failed_when."},
+	 .help = "Conditions like those of failed_when that mark a success. A response below 400 "
+		 "that matches none, such as a maintenance page, leaves the outcome unknown."},
 	{.name = ACTION_PREFIX "unknown_when",
 	 .kind = KIND_CONDITIONS,
 	 .at = IN_ACTION(action.response.unknown_when),
@@ -169,35 +163,31 @@ const struct setting setting_matching_rows[] = {
 	 .at = IN_ACTION(action.response.not_sent_when),
 	 .example = "[{at: /error, is: rate_limited}]",
 	 .help = "Conditions like those of failed_when, under which the write did not execute and "
-		 "may be retried, as after a 429. The client gets the upstream's response, and "
-		 "its retry is sent. They override failed_when."},
+		 "may be retried, as after a 429. They override failed_when."},
 	{.name = ACTION_PREFIX "downstream_key.from",
 	 .kind = KIND_CHOICE,
 	 .at = IN_ACTION(action.downstream_key.from),
 	 .range = "gateway | client",
 	 .example = "gateway",
 	 .help = "With `client`, the gateway forwards the client's own value of "
-		 "downstream_key.header, so the upstream also deduplicates a retry that reaches an "
-		 "empty store. It still generates one if the client sent none, or if an earlier "
-		 "stored write sent that value. With `gateway`, it always does. Defaults to "
-		 "`client` if the action itself names that header, and has no inbox."},
+		 "downstream_key.header, unless it is missing or a stored write has sent it. With "
+		 "`gateway`, it always generates one. Defaults to `client` if the action itself "
+		 "names that header, and has no inbox."},
 	{.name = ACTION_PREFIX "downstream_key.only_on_retry",
 	 .kind = KIND_BOOL,
 	 .at = IN_ACTION(action.downstream_key.is_retry_only),
 	 .example = "true",
-	 .help = "With `true`, only its client's retry resends a write. With `false`, the gateway "
-		 "also resends it in the background, even if its client has made it again. If "
-		 "unset, it does so only under `by` or `per: task`, or for an approved or queued "
+	 .help = "With `true`, only a client's retry resends a write. With `false`, the gateway "
+		 "also resends it in the background, even if its client has made it again. The "
+		 "default is `false` only under `by` or `per: task`, or for an approved or queued "
 		 "write. It also applies to the upstream's downstream_key and to `same_marker`."},
 	{.name = ACTION_PREFIX "rejects_repeat",
 	 .kind = KIND_CHOICE,
 	 .at = IN_ACTION(action.rejects_repeat),
 	 .range = "never | same_marker | same_request",
 	 .example = "never",
-	 .help = "Declares that the upstream itself rejects a duplicate, so a write that its probe "
-		 "does not find can be resent. With `same_marker`, it rejects a marker that it has "
-		 "seen, such as an ID. With `same_request`, it rejects an identical request, and "
-		 "the gateway resends only when the client retries."},
+	 .help = "Declares that the upstream itself rejects a repeated marker or an identical "
+		 "request. A write that its probe does not find can then be resent."},
 	{.name = CONDITION_PREFIX "at",
 	 .is_harmless = true,
 	 .kind = KIND_ANSWER,

@@ -12,9 +12,8 @@ const struct setting setting_mcp_rows[] = {
 	 .kind = KIND_TEXT,
 	 .at = IN_ACTION(tool),
 	 .example = "mail/send",
-	 .help = "The MCP tool that the action matches, as SERVER/TOOL, in place of route. Its "
-		 "arguments are the fields, unknown_fields defaults to keep, and pointers address "
-		 "its result."},
+	 .help = "The MCP tool that the action matches, as SERVER/TOOL, in place of route. "
+		 "unknown_fields then defaults to keep."},
 	{.name = ACTION_PREFIX "errors",
 	 .kind = KIND_CHOICE,
 	 .at = IN_ACTION(action.errors),
@@ -88,7 +87,7 @@ const struct setting setting_mcp_rows[] = {
 	 .default_value = "64",
 	 .range = "1 to 4096",
 	 .help = "Maximum number of server processes that the gateway starts for HTTP clients. "
-		 "Other accounts share a reserve of half that number: 32 more by default."},
+		 "Other accounts share a reserve of half as many again."},
 	{.name = "mcp.session_idle",
 	 .kind = KIND_DURATION,
 	 .at = IN(mcp.session_idle_ms),

@@ -73,8 +73,7 @@ const struct setting setting_upstream_rows[] = {
 	 .help = "Timeout for one upstream request, from connecting to the last byte of the "
 		 "response, or for each gap in a streamed response. A write that times out after "
 		 "being sent has an unknown outcome. Unless it is set, a write with a "
-		 "downstream_key is resent after 30s, for up to 10m while its client waits, and "
-		 "one with finish gets at most half of what finish leaves after probe.settle."},
+		 "downstream_key is resent after 30s, and finish shortens it."},
 	{.name = UPSTREAM_PREFIX "connect_timeout",
 	 .kind = KIND_DURATION,
 	 .at = IN_UPSTREAM(connect_timeout_ms),
@@ -144,7 +143,7 @@ const struct setting setting_upstream_rows[] = {
 	 .example = "Idempotency-Key",
 	 .help = "Header in which this upstream accepts an idempotency key for every write. If "
 		 "only some endpoints honour it, set it on those actions instead. In a profile it "
-		 "covers only POST, and the client's own idempotency key is forwarded."},
+		 "covers only POST."},
 	{.name = UPSTREAM_PREFIX "downstream_key_for",
 	 .kind = KIND_DURATION,
 	 .at = IN_UPSTREAM(downstream_key_ms),
@@ -193,9 +192,7 @@ const struct setting setting_upstream_rows[] = {
 	 .kind = KIND_CONDITIONS,
 	 .at = IN_UPSTREAM(errors.failed_when),
 	 .example = "[{at: /ok, is: false}]",
-	 .help = "Like an action's failed_when, for every write to this upstream. A GraphQL "
-		 "response counts only if each of its errors matches and no mutation can have "
-		 "executed."},
+	 .help = "Like an action's failed_when, for every write to this upstream."},
 	{.name = UPSTREAM_PREFIX "unknown_when",
 	 .kind = KIND_CONDITIONS,
 	 .at = IN_UPSTREAM(errors.unknown_when),
@@ -228,16 +225,14 @@ const struct setting setting_upstream_rows[] = {
 	 .at = IN_UPSTREAM(credential.file),
 	 .example = "/run/secrets/token",
 	 .help = "File that contains the secret, in place of credential.secret. A change applies "
-		 "within a second. While the file is empty or missing, the gateway warns and keeps "
-		 "the last value."},
+		 "within a second. An empty or missing file keeps the last value."},
 	{.name = CREDENTIAL_PREFIX "as",
 	 .kind = KIND_CHOICE,
 	 .at = IN_UPSTREAM(credential.as),
 	 .default_value = "bearer",
 	 .range = "bearer | basic | header",
-	 .help = "How the secret is sent. `bearer` sends it as a bearer token. `basic` uses HTTP "
-		 "Basic authentication, with a secret of the form user:password. `header` sends "
-		 "it unchanged in credential.header."},
+	 .help = "How the secret is sent. `basic` needs a secret of the form user:password. "
+		 "`header` sends it unchanged in credential.header."},
 	{.name = CREDENTIAL_PREFIX "header",
 	 .kind = KIND_CREDENTIAL_HEADER,
 	 .at = IN_UPSTREAM(credential.header),
@@ -247,17 +242,15 @@ const struct setting setting_upstream_rows[] = {
 	 .kind = KIND_BOOL,
 	 .at = IN_UPSTREAM(credential.allow_unauthenticated),
 	 .default_value = "false",
-	 .help = "Confirm that anyone who can reach the gateway may use this credential. "
-		 "Silences the warning given with accounts.from: credential, which does not "
-		 "authenticate callers."},
+	 .help = "Confirm that anyone who can reach the gateway may use this credential. This "
+		 "silences a warning under accounts.from: credential."},
 	{.name = OAUTH2_PREFIX "token_url",
 	 .kind = KIND_ENDPOINT,
 	 .at = IN_UPSTREAM(credential.oauth2.token_url),
 	 .example = "https://login.example.com/oauth/token",
 	 .is_required = true,
 	 .help = "Token endpoint for the OAuth 2.0 client credentials grant, with "
-		 "credential.secret as the client secret. Must be https, except on loopback. The "
-		 "path and query are used as written."},
+		 "credential.secret as the client secret. Must be https, except on loopback."},
 	{.name = OAUTH2_PREFIX "client_id",
 	 .kind = KIND_TEXT,
 	 .at = IN_UPSTREAM(credential.oauth2.client_id),
@@ -269,8 +262,7 @@ const struct setting setting_upstream_rows[] = {
 	 .at = IN_UPSTREAM(credential.oauth2.auth),
 	 .default_value = "basic",
 	 .range = "basic | post",
-	 .help = "How the client secret is sent. `basic` uses the Authorization header and "
-		 "`post` uses the request body."},
+	 .help = "Whether the client secret is sent in the Authorization header or the body."},
 	{.name = OAUTH2_PREFIX "scope",
 	 .kind = KIND_TEXT,
 	 .at = IN_UPSTREAM(credential.oauth2.scope),
@@ -286,8 +278,7 @@ const struct setting setting_upstream_rows[] = {
 	 .at = IN_UPSTREAM(credential.oauth2.timeout_ms),
 	 .default_value = "10s",
 	 .range = "10ms to 5m",
-	 .help = "Timeout for fetching an access token. Requests waiting for the token are not "
-		 "sent if it is exceeded."},
+	 .help = "Timeout for fetching an access token."},
 	{.name = OAUTH2_PREFIX "token_ca_file",
 	 .kind = KIND_PATH,
 	 .at = IN_UPSTREAM(credential.oauth2.token_ca_file),
