@@ -26,12 +26,12 @@ def current() -> pathlib.Path:
 
 @pytest.fixture(scope='session')
 def released() -> pathlib.Path:
-    """The folder of release 0.10.0's package, with that release's units and scripts."""
-    source = WORK / 'release-0.10.0'
+    """The folder of release 0.11.0's package, with that release's units and scripts."""
+    source = WORK / 'release-0.11.0'
     if not list(source.glob('build-deb/*.deb')):
-        program = build_release(COMMITS['0.10.0'], 'COUNTERFOIL_RELEASED_0_10_0')
+        program = build_release(COMMITS['0.11.0'], 'COUNTERFOIL_RELEASED_0_11_0')
         (source / 'build/docs/man').mkdir(parents=True, exist_ok=True)
-        archive = subprocess.run(['git', 'archive', COMMITS['0.10.0']], cwd=ROOT, capture_output=True, check=True)
+        archive = subprocess.run(['git', 'archive', COMMITS['0.11.0']], cwd=ROOT, capture_output=True, check=True)
         subprocess.run(['tar', '-x'], input=archive.stdout, cwd=source, check=True)
         shutil.copy(program, source / 'build/counterfoil')
         shutil.copy(pathlib.Path(BINARY).parent / 'docs/man/counterfoil.yaml.5', source / 'build/docs/man')

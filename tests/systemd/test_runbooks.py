@@ -88,7 +88,7 @@ def test_backup_and_restore(service: Service) -> None:
 
 
 @pytest.mark.parametrize('package', ['released'])
-def test_the_upgrade_from_0_10_0(service: Service) -> None:
+def test_the_upgrade_from_0_11_0(service: Service) -> None:
     # Shows that the new release replays the old one's writes, and that an enabled proxy socket opens again.
     [enable] = runbook('operating.md', 'Sockets')
     service.machine.run(enable.replace('sudo systemctl edit', 'sudo systemctl cat'))  # no editor

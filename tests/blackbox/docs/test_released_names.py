@@ -1,4 +1,4 @@
-"""The program still has every name that the manual of release 0.10.0 gave for version 2.
+"""The program still has every name that the manual of release 0.11.0 gave.
 
 Only the program is asked. Its OpenAPI document is a copy of today's docs, so it does not count.
 """
@@ -15,7 +15,7 @@ from harness.upstream import Upstream, answer, drop
 from harness.waiting import eventually
 
 NAMES = collections.defaultdict(list)
-for line in pathlib.Path(__file__).with_name('names-0.10.0.txt').read_text().splitlines():
+for line in pathlib.Path(__file__).with_name('names-0.11.0.txt').read_text().splitlines():
     if line and not line.startswith('#'):
         NAMES[line.split()[0]].append(line.split(maxsplit=1)[1])
 # The changelog has an upgrade step for each.
@@ -106,6 +106,7 @@ class Used:
         gate = self.gate
         self.ask('POST /api/operations/{operation}/erase', 'erase', 'erased', json={'why': 'test'})
         self.read('POST /api/operations/{operation}/probe', write='mail', json={})
+        self.read('POST /api/operations/{operation}/search', write='mail', json={'search': 'GET /found?id={id}'})
         self.read('POST /api/operations/resolve', json={
             'happened': True, 'why': 'test', 'dry_run': True, 'filter': {'action': 'deploy'}})
         self.ask('POST /api/session', 'Session',
@@ -163,13 +164,11 @@ def missing(kind, names):
 
 
 def test_commands_and_options():
-    """An option that help lists only for version 1 counts as removed."""
     commands, options = set(), set()
     for name in NAMES['command']:
         text = command('help', *name.split()).stdout
         if text.startswith(f'Usage: counterfoil {name}'):
             commands.add(name)
-        text = re.sub(r'\nVersion 1 options:\n(?: .*\n)*', '', text)
         options.update(f'{name} {option}' for pair in re.findall(r'^  (?:(-\w), )?(--\S+)', text, re.M)
                        for option in pair)
     assert missing('command', commands) + missing('option', options) == []

@@ -1,4 +1,4 @@
-"""Scripts that were written for release 0.10.0 get the same exit status and standard output."""
+"""Scripts that were written for release 0.11.0 get the same exit status and standard output."""
 import json
 import shlex
 
@@ -31,11 +31,11 @@ def without_additions(new, old):
 
 
 @pytest.mark.parametrize('line', ['config profiles', 'config import-openapi absent.json', 'op list --wrong'])
-def test_output_is_the_same(release_0_10_0, tmp_path, line):
-    assert result(BINARY, line, tmp_path) == result(release_0_10_0, line, tmp_path)
+def test_output_is_the_same(release_0_11_0, tmp_path, line):
+    assert result(BINARY, line, tmp_path) == result(release_0_11_0, line, tmp_path)
 
 
-def test_json_about_a_store_only_gains_fields(release_0_10_0, tmp_path):
+def test_json_about_a_store_only_gains_fields(release_0_11_0, tmp_path):
     def ask(program):
         store.gate.env['FAULT_PROGRAM'] = str(program)
         store.gate.start()
@@ -47,7 +47,7 @@ def test_json_about_a_store_only_gains_fields(release_0_10_0, tmp_path):
         return results
 
     with unpacked(tmp_path) as store:
-        old, new = ask(release_0_10_0), ask(BINARY)
+        old, new = ask(release_0_11_0), ask(BINARY)
     assert [query for query in old if old[query][0]] == FAILING
     for query in old:
         assert without_additions(new[query], old[query]) == old[query], query

@@ -1,4 +1,4 @@
-"""The README, tutorials and example files of releases 0.7.0 to 0.10.0 still work."""
+"""The README, tutorials and example files of releases 0.7.0 to 0.11.0 still work."""
 import contextlib
 import pathlib
 import re
@@ -20,6 +20,7 @@ PAYMENTS = {'0.6.0': {'1.': 0, '2.': 2, '4.': 3}, '0.7.0': {'1.': 0, '2.': 2, '4
             '0.8.0': {'1.': 0, '2.': 2, '4.': 3}, '0.9.0': {'1.': 0, '2.': 2, '4.': 3}}
 SINCE_0_8_0 = ['0.8.0', '0.9.0']
 RELEASES = ['0.7.0', *SINCE_0_8_0]
+SINCE_0_10_0 = ['0.10.0', '0.11.0']
 # These would lead to the developer's own gateway or proxy.
 PERSONAL = ('COUNTERFOIL_DATA', 'COUNTERFOIL_KEY', 'HTTP_PROXY', 'http_proxy', 'ALL_PROXY', 'all_proxy')
 TUTORIALS = {'tickets': 7, 'payments': 17, 'deployments': 15}  # with the number of their commands
@@ -27,6 +28,7 @@ EXAMPLES = [*TUTORIALS, 'actions', 'approvals', 'audit', 'billing-agent/counterf
             'drill/gate', 'gate', 'gitea', 'practice', 'recovery', 'sql/gate', 'stripe', 'workers/counterfoil']
 ADDED_IN_0_7_0 = ['cluster/gate', 'compose/gate', 'fleet/counterfoil']
 ADDED_IN_0_8_0 = ['support-agent/counterfoil']
+EXAMPLES_OF_0_11_0 = [name for name in EXAMPLES + ADDED_IN_0_7_0 + ADDED_IN_0_8_0 if name != 'practice']
 # The examples of version 1, as `config upgrade` of 0.11.0 converted them.
 CONVERTED = pathlib.Path(__file__).with_name('converted-0.11.0.tar.xz')
 PRODUCTION = '\n## Settings for production\n'  # since 0.8.0, a tutorial ends with a file of its own
@@ -164,7 +166,7 @@ def test_the_starter_makes_one_ticket(readme, sandbox, project, is_upgraded, req
     assert sandbox.kinds()['tickets'] == 1
 
 
-@pytest.mark.parametrize('release', ['0.10.0'])
+@pytest.mark.parametrize('release', SINCE_0_10_0)
 def test_the_first_commands(readme, sandbox, project):
     # Shows that "Protect your agent" pays once, and that "Protect your API" makes one ticket.
     listen = f'127.0.0.1:{reserve()}'
@@ -181,13 +183,14 @@ def test_the_first_commands(readme, sandbox, project):
 
 @pytest.mark.parametrize('release, name', [*product(PAYMENTS, EXAMPLES),
                                            *product(['0.10.0'], EXAMPLES + ADDED_IN_0_7_0 + ADDED_IN_0_8_0),
+                                           *product(['0.11.0'], EXAMPLES_OF_0_11_0),
                                            *product(RELEASES, ADDED_IN_0_7_0),
                                            *product(SINCE_0_8_0, ADDED_IN_0_8_0)])
 def test_an_example_is_valid(tmp_path, release, name):
     variables = {'STORE_URL': 'postgresql://127.0.0.1/gate', 'SANDBOX_URL': 'http://127.0.0.1:9000',
                  'MASTER_KEY_FILE': write_key(tmp_path / 'master.key')}
     file = tmp_path / 'example.yaml'
-    if release == '0.6.0' or name in ('gate', 'practice'):
+    if release == '0.6.0' or (name in ('gate', 'practice') and release != '0.11.0'):
         with tarfile.open(CONVERTED) as archive:
             file.write_bytes(archive.extractfile(f'{release}/{name}.yaml').read())
     else:
@@ -199,7 +202,7 @@ def test_an_example_is_valid(tmp_path, release, name):
 @pytest.mark.slow
 @pytest.mark.parametrize('name', TUTORIALS)
 @pytest.mark.parametrize('release, part', [('0.7.0', 'lessons'),
-                                           *product([*SINCE_0_8_0, '0.10.0'], ['lessons', 'production'])])
+                                           *product(SINCE_0_8_0 + SINCE_0_10_0, ['lessons', 'production'])])
 def test_a_tutorial_prints_what_it_did(tmp_path, sandbox, release, part, name):
     def read(suffix):
         return released_example(release, name + suffix).replace(':9000', f':{sandbox.port}')
