@@ -11,10 +11,10 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
 
       - name: Get counterfoil
-        uses: actions/checkout@v4
+        uses: actions/checkout@v7
         with:
           repository: your-organisation/counterfoil # your copy of the repository
           path: counterfoil
@@ -30,7 +30,7 @@ jobs:
 
       - name: Upload the reports
         if: always()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: drill
           path: |
