@@ -59,18 +59,14 @@ bool attach_is_background(int directory)
 	ssize_t len = fd < 0 ? 0 : read(fd, text, sizeof(text));
 	struct json_value *json, *listen = NULL;
 	struct json_error unused;
-	bool is_background;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = ADDRESSES_MEMORY};
 
 	if (fd >= 0)
 		close(fd);
-	arena_init(&mem, ADDRESSES_MEMORY);
 	if (len > 0 &&
 	    json_read(str_of(text, (size_t)len), &json_limits_default, &mem, &json, &unused) == 0)
 		listen = json_member(json, STR("listen"));
-	is_background = listen && listen->type == JSON_STRING && !listen->string.len;
-	arena_fini(&mem);
-	return is_background;
+	return listen && listen->type == JSON_STRING && !listen->string.len;
 }
 
 bool attach_choose_serve(struct attach_client *attach, const char *data)

@@ -39,14 +39,10 @@ bool attach_is_same_url(struct str a, struct str b)
 {
 	struct value_refusal unused;
 	struct settings_url first, second;
-	struct arena mem;
-	bool is_same;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = URL_MEMORY};
 
-	arena_init(&mem, URL_MEMORY);
-	is_same = value_url(a, &mem, &first, &unused) == 0 &&
-		  value_url(b, &mem, &second, &unused) == 0 && str_equal(first.text, second.text);
-	arena_fini(&mem);
-	return is_same;
+	return value_url(a, &mem, &first, &unused) == 0 &&
+	       value_url(b, &mem, &second, &unused) == 0 && str_equal(first.text, second.text);
 }
 
 struct sockaddr_un attach_socket_address(int directory_fd, const char *name)

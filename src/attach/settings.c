@@ -81,9 +81,8 @@ static void add_notices(struct gate *gate, const struct attach_guest *guest,
 			struct attach_reply *reply)
 {
 	const struct settings *settings = guest->project->hold->settings;
-	struct buf lines;
+	[[gnu::cleanup(buf_fini)]] struct buf lines = {.max = sizeof(reply->warnings) - 1};
 
-	buf_init(&lines, sizeof(reply->warnings) - 1);
 	if (guest->hello.purpose == ATTACH_RUN)
 		realms_announce(gate, settings, reply->text, sizeof(reply->text));
 	for (const struct settings_warning *it = settings->warnings; it; it = it->next) {
@@ -92,7 +91,6 @@ static void add_notices(struct gate *gate, const struct attach_guest *guest,
 	}
 	if (lines.len)
 		memcpy(reply->warnings, lines.at, lines.len);
-	buf_fini(&lines);
 }
 
 static bool open_project(struct attach_listener *listener, struct attach_guest *guest,

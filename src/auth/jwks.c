@@ -68,7 +68,7 @@ int jwks_read(struct str text, struct jwks **out_set, char why[JWKS_WHY_MAX])
 	struct json_value *value;
 	struct json_error error;
 	struct jwks *set;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = READING_MAX + 16384};
 	int r;
 
 	if (text.len > JWKS_BYTES_MAX) {
@@ -80,7 +80,6 @@ int jwks_read(struct str text, struct jwks **out_set, char why[JWKS_WHY_MAX])
 		return fail(FAIL_MEMORY);
 	atomic_init(&set->holds, 1);
 	arena_init(&set->mem, KIDS_MAX);
-	arena_init(&mem, READING_MAX + 16384);
 	limits.depth = DEPTH_MAX;
 	r = json_read(text, &limits, &mem, &value, &error);
 	if (r == JSON_REFUSED) {
@@ -90,7 +89,6 @@ int jwks_read(struct str text, struct jwks **out_set, char why[JWKS_WHY_MAX])
 	} else if (r == 0) {
 		r = read_keys(set, json_member(value, STR("keys")), &mem, why);
 	}
-	arena_fini(&mem);
 	if (r == 0)
 		*out_set = set;
 	else

@@ -30,11 +30,10 @@ int jwks_read_file(const char *path, struct jwks **out_set, struct jwks_stamp *o
 {
 	int file = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK); /* nor does a pipe hold us up */
 	struct stat status;
-	struct buf text;
+	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = JWKS_BYTES_MAX};
 	int r = JWKS_REFUSED;
 
 	*out_stamp = (struct jwks_stamp){0};
-	buf_init(&text, JWKS_BYTES_MAX);
 	if (file < 0 || fstat(file, &status) != 0) {
 		snprintf(why, JWKS_WHY_MAX, "it cannot be read: %s", strerror(errno));
 	} else if (!S_ISREG(status.st_mode)) {
@@ -52,7 +51,6 @@ int jwks_read_file(const char *path, struct jwks **out_set, struct jwks_stamp *o
 		close(file);
 	if (r == 0)
 		r = jwks_read(buf_str(&text), out_set, why);
-	buf_fini(&text);
 	return r;
 }
 

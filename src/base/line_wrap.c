@@ -86,10 +86,9 @@ size_t line_columns(FILE *stream)
 
 void line_print(FILE *stream, const char *prefix, struct str text)
 {
-	struct buf line, rows;
+	[[gnu::cleanup(buf_fini)]] struct buf line = {.max = PRINTED_MAX};
+	[[gnu::cleanup(buf_fini)]] struct buf rows = {.max = PRINTED_MAX};
 
-	buf_init(&line, PRINTED_MAX);
-	buf_init(&rows, PRINTED_MAX);
 	buf_append_str(&line, str_from(prefix));
 	terminal_append(&line, text);
 	line_wrap(&rows, buf_str(&line), line_columns(stream),
@@ -101,6 +100,4 @@ void line_print(FILE *stream, const char *prefix, struct str text)
 	} else {
 		fwrite(rows.at, 1, rows.len, stream);
 	}
-	buf_fini(&rows);
-	buf_fini(&line);
 }

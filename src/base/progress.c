@@ -58,13 +58,11 @@ void progress_end(struct progress *progress)
 bool progress_show(struct str text)
 {
 	size_t columns = line_columns(stderr);
-	struct buf line;
+	[[gnu::cleanup(buf_fini)]] struct buf line = {.max = SHOWN_MAX};
 
 	if (!can_draw())
 		return false;
-	buf_init(&line, SHOWN_MAX);
 	terminal_append_cut(&line, text, (columns ? columns : USUAL_COLUMNS) - 1);
 	fprintf(stderr, ERASE_LINE "%.*s", STR_ARG(buf_str(&line)));
-	buf_fini(&line);
 	return true;
 }

@@ -34,17 +34,15 @@ const char *serve_store_choose(const char *listen)
 	static char path[PATH_SIZE];
 	struct settings_address address;
 	struct value_refusal unused;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = SETTINGS_FILE_MAX};
 	bool is_chosen;
 
-	arena_init(&mem, SETTINGS_FILE_MAX);
 	is_chosen = access(LOCAL_DIRECTORY, F_OK) != 0 &&
 		    value_address(str_from(listen ? listen : SETTINGS_DEFAULT_LISTEN), &mem,
 				  &address, &unused) == 0 &&
 		    address.port &&
 		    write_path(arena_printf(&mem, "%.*s-%u", STR_ARG(address.host), address.port),
 			       path);
-	arena_fini(&mem);
 	return is_chosen ? path : NULL;
 }
 

@@ -279,10 +279,9 @@ static int put_out(struct delivery *delivery)
 		.has_body = request->has_body,
 		.timeout_ms = request->request_ms ? request->request_ms : DELIVERY_REQUEST_MS,
 	};
-	struct buf headers;
+	[[gnu::cleanup(buf_fini)]] struct buf headers = {.max = HEADERS_MAX};
 	int r = 0;
 
-	buf_init(&headers, HEADERS_MAX);
 	write_headers(delivery, &headers);
 	web.headers = buf_str(&headers);
 	if (headers.is_spoiled)
@@ -297,7 +296,6 @@ static int put_out(struct delivery *delivery)
 	delivery->entry.credential = str_from(delivery->mark);
 	if (r == 0)
 		web_ask(&web, &delivery->answer);
-	buf_fini(&headers);
 	return r;
 }
 

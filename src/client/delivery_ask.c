@@ -45,10 +45,9 @@ static bool ask_for(struct delivery *delivery, const char *target, int64_t timeo
 	struct web_request web = {.options = &request->web, .method = STR("GET")};
 	struct str query = delivery->url.query;
 	const char *separator = strchr(target, '?') ? "&" : "?";
-	struct buf headers;
+	[[gnu::cleanup(buf_fini)]] struct buf headers = {.max = HEADERS_MAX};
 	bool is_fine;
 
-	buf_init(&headers, HEADERS_MAX);
 	while (str_split(&rest, '\n', &line))
 		if (line.len && !str_starts_with_nocase(line, STR("Content-")) &&
 		    !str_starts_with_nocase(line, STR("Accept:")) &&
@@ -63,7 +62,6 @@ static bool ask_for(struct delivery *delivery, const char *target, int64_t timeo
 	is_fine = web.url.at && !headers.is_spoiled;
 	if (is_fine)
 		web_ask(&web, &delivery->answer);
-	buf_fini(&headers);
 	return is_fine;
 }
 

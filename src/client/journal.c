@@ -90,15 +90,13 @@ static void redact_in_sql(sqlite3_context *context, int count, sqlite3_value **v
 {
 	struct str text = str_from((const char *)sqlite3_value_text(values[0]));
 	struct url_credentials url;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = REDACTION_MEMORY};
 
-	arena_init(&mem, REDACTION_MEMORY);
 	if (credentials_split_url(text, &mem, &url) == 0)
 		sqlite3_result_text(context, url.redacted.at, (int)url.redacted.len,
 				    SQLITE_TRANSIENT);
 	else
 		sqlite3_result_error_nomem(context);
-	arena_fini(&mem);
 }
 
 /*

@@ -175,10 +175,9 @@ int journal_forget(struct journal *journal, int64_t id, bool is_forced, struct j
 	enum { ENTRY_BYTES_MAX = 8 * JOURNAL_BODY_MAX };
 	struct journal_entry entry;
 	sqlite3_stmt *statement;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = ENTRY_BYTES_MAX};
 	int r = journal_begin(journal, err);
 
-	arena_init(&mem, ENTRY_BYTES_MAX);
 	statement = journal_sql(journal, "SELECT " JOURNAL_COLUMNS " FROM entry WHERE id = ?1");
 	sqlite3_bind_int64(statement, 1, id);
 	if (r == 0)
@@ -191,7 +190,5 @@ int journal_forget(struct journal *journal, int64_t id, bool is_forced, struct j
 		r = judge_forgetting(journal, &entry, is_forced, err);
 	if (r == 0)
 		r = delete_entry(journal, &entry, err);
-	r = journal_end(journal, r, err);
-	arena_fini(&mem);
-	return r;
+	return journal_end(journal, r, err);
 }

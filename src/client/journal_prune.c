@@ -50,10 +50,9 @@ static int prune_some(struct journal *journal, int64_t before_ms, size_t *out_co
 {
 	enum { PATHS_MAX = ROUND_MAX * (JOURNAL_PATH_MAX + 64) };
 	struct round round = {.entries = NULL};
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = PATHS_MAX};
 	int r;
 
-	arena_init(&mem, PATHS_MAX);
 	r = journal_begin(journal, err);
 	if (r == 0)
 		r = find_old(journal, before_ms, &mem, &round, err);
@@ -63,7 +62,6 @@ static int prune_some(struct journal *journal, int64_t before_ms, size_t *out_co
 	if (r == 0)
 		remove_files(journal, &round);
 	*out_count = round.count;
-	arena_fini(&mem);
 	return r;
 }
 

@@ -422,12 +422,11 @@ int counterfoil_token(counterfoil_journal *journal, const counterfoil_request *r
 {
 	struct delivery_request wish;
 	struct journal_entry entry;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = LIBRARY_TOKEN_MEMORY};
 	int r;
 
 	if (size < COUNTERFOIL_TOKEN_SIZE)
 		return refuse("the buffer must hold COUNTERFOIL_TOKEN_SIZE characters");
-	arena_init(&mem, LIBRARY_TOKEN_MEMORY);
 	r = read_request(request, &mem, &wish);
 	if (r == COUNTERFOIL_OK)
 		r = explain(journal_token(journal->open, &wish.step, wish.is_new, &mem, &entry,
@@ -436,7 +435,6 @@ int counterfoil_token(counterfoil_journal *journal, const counterfoil_request *r
 		r = explain(journal_export(journal->open, &entry, &last_error));
 	if (r == COUNTERFOIL_OK)
 		snprintf(out_token, size, "%.*s", STR_ARG(entry.step.token));
-	arena_fini(&mem);
 	return r;
 }
 
@@ -554,12 +552,11 @@ const char *counterfoil_result_body(const counterfoil_result *result, size_t *ou
 const char *counterfoil_result_json(counterfoil_result *result)
 {
 	struct json_writer json;
-	struct buf text;
+	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = LIBRARY_JSON_MAX};
 
 	if (result->json.len)
 		return result->json.at;
 	buf_clear(&result->json);
-	buf_init(&text, LIBRARY_JSON_MAX);
 	json_writer_init(&json, &text);
 	result_json_write(&json, &result->told);
 	terminal_append_json(&result->json, buf_str(&text));
@@ -568,7 +565,6 @@ const char *counterfoil_result_json(counterfoil_result *result)
 		buf_clear(&result->json);
 		no_memory();
 	}
-	buf_fini(&text);
 	return result->json.len ? result->json.at : NULL;
 }
 

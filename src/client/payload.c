@@ -100,9 +100,8 @@ static struct str members_of(const struct json_value *value, struct str token, s
 {
 	struct walk walk = {.token = token, .mem = mem};
 	struct str members = STR("");
-	struct buf out;
+	[[gnu::cleanup(buf_fini)]] struct buf out = {.max = MEMBERS_BYTES_MAX};
 
-	buf_init(&out, MEMBERS_BYTES_MAX);
 	buf_init(&walk.pointer, MEMBERS_BYTES_MAX);
 	json_writer_init(&walk.writer, &out);
 	json_open_object(&walk.writer);
@@ -113,7 +112,6 @@ static struct str members_of(const struct json_value *value, struct str token, s
 	else if (walk.r == FAIL_MEMORY)
 		members = str_of(NULL, 0);
 	buf_fini(&walk.pointer);
-	buf_fini(&out);
 	return members;
 }
 

@@ -74,16 +74,14 @@ static bool next_header(struct str *rest, struct str name, struct str *out_name,
 static void write_values(struct json_writer *json, struct str headers, struct str name)
 {
 	struct str found, value;
-	struct buf text;
+	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = MEMBER_MAX};
 
-	buf_init(&text, MEMBER_MAX);
 	while (next_header(&headers, name, &found, &value)) {
 		buf_append_str(&text, text.len ? STR(", ") : STR(""));
 		buf_append_str(&text, value);
 	}
 	json_name_str(json, name);
 	json_string(json, buf_str(&text));
-	buf_fini(&text);
 }
 
 static void write_headers(struct json_writer *json, struct str headers)
@@ -115,16 +113,14 @@ static void write_base64(struct json_writer *json, struct str body)
 /* JSON as it is, in one line: a line break stands in none of its strings. */
 static void write_in_one_line(struct json_writer *json, struct str text)
 {
-	struct buf line;
+	[[gnu::cleanup(buf_fini)]] struct buf line = {.max = MEMBER_MAX};
 
-	buf_init(&line, MEMBER_MAX);
 	for (size_t i = 0; i < text.len; i++)
 		buf_append_byte(&line, text.at[i] == '\n' || text.at[i] == '\r' ? ' ' : text.at[i]);
 	if (!line.is_spoiled)
 		json_raw(json, str_trim(buf_str(&line)));
 	else
 		json_null(json);
-	buf_fini(&line);
 }
 
 /* The body as a value of its own, where it is JSON of one reading. */

@@ -152,17 +152,13 @@ static bool is_json_throttling(struct str body, struct arena *mem)
 
 bool refusal_is_aws_throttling(struct str body)
 {
-	struct arena mem;
-	bool is_throttling;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = JSON_MEMORY};
 
 	if (body.len > SCANNED_MAX)
 		return false;
 	if (str_find(body, '<') < str_find(body, '{'))
 		return is_xml_throttling(body);
-	arena_init(&mem, JSON_MEMORY);
-	is_throttling = is_json_throttling(body, &mem);
-	arena_fini(&mem);
-	return is_throttling;
+	return is_json_throttling(body, &mem);
 }
 
 bool refusal_is_soap_fault(struct str body)

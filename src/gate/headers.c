@@ -46,15 +46,13 @@ struct origin headers_origin(const struct exchange *exchange, const struct setti
 /* Browsers send cookies to every port of a host: the console's is not the service's to see. */
 void headers_write_cookies(struct str field, struct buf *out)
 {
-	struct buf rest;
+	[[gnu::cleanup(buf_fini)]] struct buf rest = {.max = field.len + 1};
 
-	buf_init(&rest, field.len + 1);
 	cookie_append_others(field, STR(SESSION_COOKIE), &rest);
 	if (rest.is_spoiled)
 		out->is_spoiled = true;
 	else if (rest.len)
 		http_write_field(out, STR("Cookie"), buf_str(&rest));
-	buf_fini(&rest);
 }
 
 /* Names by which the gate itself speaks: a service must not be able to. */

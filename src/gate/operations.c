@@ -112,15 +112,14 @@ int operations_read_multipart(struct str content_type, struct arena *mem, struct
 {
 	struct payload *relabelled = NULL;
 	struct fingerprint_error unused;
-	struct buf unused_type, body;
+	[[gnu::cleanup(buf_fini)]] struct buf unused_type = {.max = SIZE_MAX / 4};
+	[[gnu::cleanup(buf_fini)]] struct buf body = {.max = SIZE_MAX / 4};
 	struct media_type type;
 	int r;
 
 	if (media_type_read(content_type, "", &type, &unused) != 0 ||
 	    media_type_kind(&type) != BODY_MULTIPART)
 		return 0;
-	buf_init(&unused_type, SIZE_MAX / 4);
-	buf_init(&body, SIZE_MAX / 4);
 	r = multipart_relabel(content_type, payload->body, &unused_type, &body);
 	if (r == 0 && (relabelled = arena_alloc(mem, sizeof(*relabelled)))) {
 		*relabelled = *payload;
@@ -130,8 +129,6 @@ int operations_read_multipart(struct str content_type, struct arena *mem, struct
 		r = relabelled ? read_parts(&type, mem, relabelled) : FAIL_MEMORY;
 	if (r == 0 && relabelled->files.at)
 		payload->relabelled = relabelled;
-	buf_fini(&unused_type);
-	buf_fini(&body);
 	return r < 0 ? r : read_parts(&type, mem, payload);
 }
 

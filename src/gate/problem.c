@@ -598,9 +598,8 @@ static void write_rpc_error(struct json_writer *json, struct str id, struct str 
 /* SDKs look for one of these fields instead of RFC 9457's. */
 static void write_sdk_fields(struct json_writer *json, const struct problem_facts *facts)
 {
-	struct buf message;
+	[[gnu::cleanup(buf_fini)]] struct buf message = {.max = MESSAGE_MAX};
 
-	buf_init(&message, MESSAGE_MAX);
 	problem_message(&message, facts); /* parts that do not fit are left out */
 	json_pair(json, "message", buf_str(&message));
 	if (facts->is_short ? !facts->brief : facts->prefers_json)
@@ -619,17 +618,14 @@ static void write_sdk_fields(struct json_writer *json, const struct problem_fact
 			json_pair(json, "detail", buf_str(&message));
 		json_close_object(json);
 	}
-	buf_fini(&message);
 }
 
 static void write_whole_detail(struct json_writer *json, const struct problem_facts *facts)
 {
-	struct buf message;
+	[[gnu::cleanup(buf_fini)]] struct buf message = {.max = MESSAGE_MAX};
 
-	buf_init(&message, MESSAGE_MAX);
 	problem_message(&message, facts);
 	json_pair(json, "detail", buf_str(&message));
-	buf_fini(&message);
 }
 
 void problem_write_fields(struct json_writer *json, const struct problem_facts *facts)

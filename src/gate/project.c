@@ -37,10 +37,9 @@ bool gate_may_have_open_writes(struct gate *gate, const struct settings *setting
 {
 	struct store_stats before, after;
 	bool is_found = false;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = PAGE_MEMORY};
 
 	store_stats_read(gate->store, &before);
-	arena_init(&mem, PAGE_MEMORY);
 	for (enum operation_state state = STATE_AWAITING_APPROVAL;
 	     !is_found && operation_is_open(state); state++) {
 		struct store_command list = {.kind = STORE_LIST,
@@ -53,7 +52,6 @@ bool gate_may_have_open_writes(struct gate *gate, const struct settings *setting
 		for (size_t i = 0; !is_found && i < list.list.found_count; i++)
 			is_found = gate_settings_of(gate, &list.list.found[i]) == settings;
 	}
-	arena_fini(&mem);
 	store_stats_read(gate->store, &after);
 	return is_found || after.changes != before.changes;
 }

@@ -17,14 +17,12 @@ void restore_hold_announce(struct gate *gate)
 {
 	const struct store_administration entry = {.event = "restore_hold", .by = STR("gate")};
 	struct store_stats stats;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = RESTORE_HOLD_MEMORY};
 
 	store_stats_read(gate->store, &stats);
 	if (!stats.is_held)
 		return;
-	arena_init(&mem, RESTORE_HOLD_MEMORY);
 	log_note(gate->log, LOG_WARNING, entry.event, "what",
 		 restore_hold_message(gate_settings(gate)->data.at, &mem));
-	arena_fini(&mem);
 	store_tell_administration(gate->store, &entry);
 }

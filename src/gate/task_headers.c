@@ -7,16 +7,12 @@
 /* Control characters would be shown as escapes, which no filter matches. */
 static bool is_printable(struct str id)
 {
-	struct buf shown;
-	bool is_same;
+	[[gnu::cleanup(buf_fini)]] struct buf shown = {.max = TASK_ID_MAX};
 
 	while (id.len && id.at[0] >= ' ' && id.at[0] <= '~')
 		id = str_of(id.at + 1, id.len - 1);
-	buf_init(&shown, TASK_ID_MAX);
 	terminal_append(&shown, id);
-	is_same = !shown.is_spoiled && str_equal(buf_str(&shown), id);
-	buf_fini(&shown);
-	return is_same;
+	return !shown.is_spoiled && str_equal(buf_str(&shown), id);
 }
 
 const char *task_id_fault(struct str id)

@@ -22,17 +22,14 @@ static void write_stored(const struct buf *trailers, struct buf *out)
 
 void trailers_keep(struct str trailers, struct buf *kept, struct buf *first_only)
 {
-	struct buf replayed, once;
+	[[gnu::cleanup(buf_fini)]] struct buf replayed = {.max = LINES_MAX};
+	[[gnu::cleanup(buf_fini)]] struct buf once = {.max = LINES_MAX};
 
 	if (!trailers.len)
 		return;
-	buf_init(&replayed, LINES_MAX);
-	buf_init(&once, LINES_MAX);
 	headers_from_upstream(trailers, &replayed, &once);
 	write_stored(&replayed, kept);
 	write_stored(&once, first_only);
-	buf_fini(&replayed);
-	buf_fini(&once);
 }
 
 void trailers_restore(struct str lines, struct buf *out)
@@ -97,14 +94,13 @@ static void write_head(const struct exchange *exchange, struct str lines, struct
 
 void trailers_answer(struct exchange *exchange, int status, struct str lines, struct str body)
 {
-	struct buf head, trailers;
+	[[gnu::cleanup(buf_fini)]] struct buf head = {.max = LINES_MAX};
+	[[gnu::cleanup(buf_fini)]] struct buf trailers = {.max = LINES_MAX};
 
 	if (!str_contains(lines, STR(STORED_NAME))) {
 		exchange_answer(exchange, status, lines, body);
 		return;
 	}
-	buf_init(&head, LINES_MAX);
-	buf_init(&trailers, LINES_MAX);
 	write_head(exchange, lines, &head);
 	trailers_restore(lines, &trailers);
 	if (head.is_spoiled || trailers.is_spoiled) {
@@ -116,6 +112,4 @@ void trailers_answer(struct exchange *exchange, int status, struct str lines, st
 		(void)exchange_write(exchange, body);
 		exchange_end_with(exchange, buf_str(&trailers));
 	}
-	buf_fini(&head);
-	buf_fini(&trailers);
 }

@@ -17,13 +17,12 @@ bool well_known_is_inference(const struct settings *settings, const struct excha
 {
 	struct str coding = http_request_value(&exchange->request, STR("Content-Encoding")), body;
 	struct fingerprint_error unused;
-	struct buf decoded;
+	[[gnu::cleanup(buf_fini)]] struct buf decoded = {.max = 0};
 	struct arena mem;
 	struct media_type type;
 	bool is_inference;
 
 	arena_init(&mem, settings->limits.request_memory);
-	buf_init(&decoded, 0);
 	is_inference =
 		exchange_is_collected(exchange) && !reads_has_override(&exchange->request, &mem) &&
 		coding_decode(coding, exchange->body_text, settings->limits.max_arguments, &decoded,
@@ -31,7 +30,6 @@ bool well_known_is_inference(const struct settings *settings, const struct excha
 		inference_is_request(sent_path(exchange), body, &mem) &&
 		reads_media_type(&exchange->request, &type) &&
 		(media_type_kind(&type) == BODY_JSON || !reads_form_has_override(body, &mem));
-	buf_fini(&decoded);
 	arena_fini(&mem);
 	return is_inference;
 }

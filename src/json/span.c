@@ -3,7 +3,7 @@
 
 #include "json/scan.h"
 
-enum { EDITOR_MEMORY = 512 * 1024 * 1024, ESCAPE_BYTES = 6 };
+enum { ESCAPE_BYTES = 6 };
 
 static bool take_byte(struct str *rest, char byte)
 {
@@ -55,17 +55,13 @@ bool span_is_object(struct str text)
 
 bool span_is(struct str value, const char *text)
 {
-	struct editor editor;
-	bool is_equal;
+	[[gnu::cleanup(editor_fini)]] struct editor editor = EDITOR_EMPTY;
 
 	if (value.len < 2 || value.at[0] != '"' || value.len - 2 > ESCAPE_BYTES * strlen(text))
 		return false;
 	if (!memchr(value.at, '\\', value.len))
 		return str_equal(str_of(value.at + 1, value.len - 2), str_from(text));
-	editor_init(&editor);
-	is_equal = str_equal(span_text(&editor, value), str_from(text));
-	editor_fini(&editor);
-	return is_equal;
+	return str_equal(span_text(&editor, value), str_from(text));
 }
 
 static bool find(struct str object, const char *name, struct span_cursor *out)
@@ -89,8 +85,7 @@ struct str span_at(struct str value, const char *const *path)
 
 void editor_init(struct editor *editor)
 {
-	arena_init(&editor->mem, EDITOR_MEMORY);
-	editor->has_failed = false;
+	*editor = EDITOR_EMPTY;
 }
 
 void editor_fini(struct editor *editor)

@@ -39,6 +39,8 @@ struct editor {
 	struct arena mem;
 	bool has_failed;
 };
+enum { EDITOR_MEMORY = 512 * 1024 * 1024 };
+#define EDITOR_EMPTY ((struct editor){.mem.ceiling = EDITOR_MEMORY})
 void editor_init(struct editor *editor);
 void editor_fini(struct editor *editor);
 struct str editor_copy(struct editor *editor, struct str text);

@@ -38,14 +38,13 @@ void connection_refuse_http2(struct connection *connection, struct str input)
 {
 	struct str status_505 = STR("\010\003505"); /* HPACK: literal value for :status */
 	struct str http_1_1_required = STR("\0\0\0\1\0\0\0\15"); /* last stream, error code */
-	struct buf frames;
+	[[gnu::cleanup(buf_fini)]] struct buf frames = {.max = FRAMES_MAX};
 
 	if (input.len == PREFACE.len) { /* without frames, it is not an HTTP/2 client */
 		connection_refuse(connection, &unsupported);
 		return;
 	}
 	connection_log_refusal(connection, &unsupported);
-	buf_init(&frames, FRAMES_MAX);
 	write_frame(&frames, FRAME_SETTINGS, 0, 0, STR(""));
 	write_frame(&frames, FRAME_HEADERS, FLAG_END_HEADERS, 1, status_505);
 	write_frame(&frames, FRAME_DATA, FLAG_END_STREAM, 1, str_from(unsupported.detail));
@@ -53,5 +52,4 @@ void connection_refuse_http2(struct connection *connection, struct str input)
 	connection->is_last = true;
 	if (connection_send(connection, buf_str(&frames), STR("")))
 		connection_answered(connection);
-	buf_fini(&frames);
 }

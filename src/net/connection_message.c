@@ -26,12 +26,11 @@ void connection_log_refusal(struct connection *connection, const struct http_ref
 
 void connection_refuse(struct connection *connection, const struct http_refusal *refusal)
 {
-	struct buf head, headers, body;
+	[[gnu::cleanup(buf_fini)]] struct buf head = {.max = SIZE_MAX / 2};
+	[[gnu::cleanup(buf_fini)]] struct buf headers = {.max = SIZE_MAX / 2};
+	[[gnu::cleanup(buf_fini)]] struct buf body = {.max = SIZE_MAX / 2};
 
 	connection_log_refusal(connection, refusal);
-	buf_init(&head, SIZE_MAX / 2);
-	buf_init(&headers, SIZE_MAX / 2);
-	buf_init(&body, SIZE_MAX / 2);
 	connection->server->service->refuse(connection->server->service, refusal, &headers, &body);
 	http_write_status(&head, refusal->status);
 	buf_append_str(&head, buf_str(&headers));
@@ -42,9 +41,6 @@ void connection_refuse(struct connection *connection, const struct http_refusal 
 	connection->is_last = true;
 	if (connection_send(connection, buf_str(&head), buf_str(&body)))
 		connection_answered(connection);
-	buf_fini(&head);
-	buf_fini(&headers);
-	buf_fini(&body);
 }
 
 /* NULL: refused. The head is copied, since what was read goes with the read. */

@@ -406,7 +406,7 @@ static void write_head(struct exchange *exchange, struct buf *head, struct str h
 static void start_answer(struct exchange *exchange, int status, struct str headers, int64_t length,
 			 struct str body)
 {
-	struct buf head;
+	[[gnu::cleanup(buf_fini)]] struct buf head = {.max = SIZE_MAX / 2};
 
 	require(!exchange->is_started && !exchange->is_ended);
 	exchange->is_started = true;
@@ -414,14 +414,12 @@ static void start_answer(struct exchange *exchange, int status, struct str heade
 	if (!exchange->connection)
 		return;
 	choose_framing(exchange, length);
-	buf_init(&head, SIZE_MAX / 2);
 	write_head(exchange, &head, headers, length);
 	if (head.is_spoiled)
 		connection_close(exchange->connection);
 	else
 		connection_send(exchange->connection, buf_str(&head),
 				exchange->is_bodiless ? STR("") : body);
-	buf_fini(&head);
 }
 
 /* All has been written: its end is told when the socket has taken it. */
@@ -448,16 +446,11 @@ void exchange_start(struct exchange *exchange, int status, struct str headers, i
 
 static bool send_chunk(struct exchange *exchange, struct str piece)
 {
-	struct buf line;
-	bool is_sent;
+	[[gnu::cleanup(buf_fini)]] struct buf line = {.max = 64};
 
-	buf_init(&line, 64);
 	http_write_chunk_start(&line, piece.len);
-	is_sent = !line.is_spoiled &&
-		  connection_send(exchange->connection, buf_str(&line), piece) &&
-		  connection_send(exchange->connection, STR("\r\n"), STR(""));
-	buf_fini(&line);
-	return is_sent;
+	return !line.is_spoiled && connection_send(exchange->connection, buf_str(&line), piece) &&
+	       connection_send(exchange->connection, STR("\r\n"), STR(""));
 }
 
 bool exchange_write(struct exchange *exchange, struct str piece)
@@ -492,7 +485,7 @@ void exchange_end_with(struct exchange *exchange, struct str trailers)
 void exchange_switch(struct exchange *exchange, int status, struct str headers)
 {
 	struct connection *connection = exchange->connection;
-	struct buf head;
+	[[gnu::cleanup(buf_fini)]] struct buf head = {.max = SIZE_MAX / 2};
 
 	require(!exchange->is_started && !exchange_has_body(exchange));
 	exchange->is_started = exchange->is_switched = true;
@@ -501,7 +494,6 @@ void exchange_switch(struct exchange *exchange, int status, struct str headers)
 		return;
 	exchange->body_mode = BODY_STREAM;
 	connection->is_last = true;
-	buf_init(&head, SIZE_MAX / 2);
 	http_write_status(&head, status);
 	buf_append_str(&head, headers);
 	http_write_head_end(&head);
@@ -509,7 +501,6 @@ void exchange_switch(struct exchange *exchange, int status, struct str headers)
 		connection_close(connection);
 	else if (connection_send(connection, buf_str(&head), STR("")))
 		connection_pump_soon(connection);
-	buf_fini(&head);
 }
 
 void exchange_feed_raw(struct exchange *exchange, struct str *bytes)

@@ -21,9 +21,8 @@ static struct record *make_environment(const struct world *world,
 	int64_t version = deployment_next_version(world, name), number;
 	struct record *record = NULL;
 	struct json_writer writer;
-	struct buf members;
+	[[gnu::cleanup(buf_fini)]] struct buf members = {.max = API_BODY_MAX};
 
-	buf_init(&members, API_BODY_MAX);
 	json_writer_init(&writer, &members);
 	json_put_text(&writer, "name", name);
 	json_put_integer(&writer, "version", version);
@@ -35,7 +34,6 @@ static struct record *make_environment(const struct world *world,
 	json_put_time(&writer, "updated", wall_ms);
 	if (!members.is_spoiled)
 		record = record_new(name, buf_str(&members), STR(""), STR(""));
-	buf_fini(&members);
 	if (record)
 		record->version = version;
 	return record;
@@ -45,14 +43,10 @@ struct record *deployment_environment(const struct world *world, const struct re
 				      int64_t wall_ms)
 {
 	const struct json_value *members;
-	struct record *environment;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = RECORD_READ_MEMORY};
 
-	arena_init(&mem, RECORD_READ_MEMORY);
 	members = record_read(deployment, &mem);
-	environment = members ? make_environment(world, members, wall_ms) : NULL;
-	arena_fini(&mem);
-	return environment;
+	return members ? make_environment(world, members, wall_ms) : NULL;
 }
 
 bool deployment_finish(struct world *world, struct record *deployment, enum record_status status,

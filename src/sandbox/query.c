@@ -56,32 +56,26 @@ bool query_read(struct str text, struct arena *mem, struct query *out_query, con
 
 static bool has_value(const struct json_value *value, struct str wanted, struct arena *mem)
 {
-	struct buf text;
-	bool is_it;
+	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = RECORD_READ_MEMORY};
 
 	if (!value)
 		return false;
 	if (value->type == JSON_STRING)
 		return str_equal(value->string, wanted);
-	buf_init(&text, RECORD_READ_MEMORY);
-	is_it = json_canonical(value, mem, &text) == 0 && str_equal(buf_str(&text), wanted);
-	buf_fini(&text);
-	return is_it;
+	return json_canonical(value, mem, &text) == 0 && str_equal(buf_str(&text), wanted);
 }
 
 static bool passes_filters(const struct query *query, const struct record *record)
 {
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = RECORD_READ_MEMORY};
 	const struct json_value *members;
 	bool passes;
 
-	arena_init(&mem, RECORD_READ_MEMORY);
 	members = record_read(record, &mem);
 	passes = members != NULL;
 	for (size_t i = 0; passes && i < query->filter_count; i++)
 		passes = has_value(json_member(members, query->filters[i].name),
 				   query->filters[i].value, &mem);
-	arena_fini(&mem);
 	return passes;
 }
 

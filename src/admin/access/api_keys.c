@@ -112,18 +112,16 @@ static bool is_seen(const struct api_call *call, const struct key_record *record
 static bool list_key(struct api_call *call, struct json_writer *json, struct str id)
 {
 	struct key_record record;
-	struct arena scratch;
+	[[gnu::cleanup(arena_fini)]] struct arena scratch = {.ceiling = KEY_SCRATCH};
 	int64_t used_ms;
 	int r;
 
-	arena_init(&scratch, KEY_SCRATCH);
 	r = callers_record(call->admin->gate->callers, id, &scratch, &record, &used_ms);
 	if (r == 0 && is_seen(call, &record)) {
 		json_open_object(json);
 		tell_key(json, &record, used_ms, now_of(call));
 		json_close_object(json);
 	}
-	arena_fini(&scratch);
 	return r >= 0;
 }
 

@@ -126,10 +126,10 @@ static bool is_secure(const struct api_call *call)
 static void answer(struct api_call *call, const struct session *session, const char *cookie)
 {
 	struct json_writer json;
-	struct buf body, line;
+	[[gnu::cleanup(buf_fini)]] struct buf line = {.max = COOKIE_LINE_MAX};
+	struct buf body;
 
 	api_json_begin(&json, &body);
-	buf_init(&line, COOKIE_LINE_MAX);
 	write_session(&json, session);
 	if (cookie) {
 		buf_append_str(&line, STR("Set-Cookie: "));
@@ -139,7 +139,6 @@ static void answer(struct api_call *call, const struct session *session, const c
 	if (line.is_spoiled)
 		body.is_spoiled = true;
 	api_json_end_with(call, cookie ? 201 : 200, buf_str(&line), &body);
-	buf_fini(&line);
 }
 
 /* -- endpoints --------------------------------------------------------------------- */
@@ -266,16 +265,15 @@ void api_show_session(struct api_call *call)
 static void answer_sign_out(struct api_call *call)
 {
 	struct json_writer json;
-	struct buf body, line;
+	[[gnu::cleanup(buf_fini)]] struct buf line = {.max = COOKIE_LINE_MAX};
+	struct buf body;
 
-	buf_init(&line, COOKIE_LINE_MAX);
 	buf_append_str(&line, STR("Set-Cookie: "));
 	session_cookie_write(&line, NULL, is_secure(call));
 	buf_append_str(&line, STR("\r\n"));
 	json_begin_object(&json, &body, API_ANSWER_MAX);
 	json_close_object(&json);
 	api_json_end_with(call, 200, buf_str(&line), &body);
-	buf_fini(&line);
 }
 
 static void session_deleted(struct store_command *command)

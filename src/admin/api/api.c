@@ -196,16 +196,14 @@ void api_json_end(struct api_call *call, int status, struct buf *body)
 
 void api_json_end_with(struct api_call *call, int status, struct str headers, struct buf *body)
 {
-	struct buf lines;
+	[[gnu::cleanup(buf_fini)]] struct buf lines = {.max = API_HEADERS_MAX};
 
-	buf_init(&lines, API_HEADERS_MAX);
 	buf_append_str(&lines, STR(JSON_HEADERS ADMIN_GUARDS));
 	buf_append_str(&lines, headers);
 	if (body->is_spoiled || lines.is_spoiled)
 		exchange_abort(call->exchange);
 	else
 		exchange_answer(call->exchange, status, buf_str(&lines), buf_str(body));
-	buf_fini(&lines);
 	buf_fini(body);
 }
 

@@ -46,10 +46,9 @@ static struct str visible_held_previews(struct api_call *call)
 {
 	struct str lines = call->command.find.held_previews, line, visible;
 	struct arena scratch;
-	struct buf out;
+	[[gnu::cleanup(buf_fini)]] struct buf out = {.max = STORE_HELD_BYTES_MAX};
 
 	arena_init(&scratch, INT32_MAX); /* the store limits the lines */
-	buf_init(&out, STORE_HELD_BYTES_MAX);
 	while (str_split(&lines, '\n', &line)) {
 		struct json_error unused;
 		struct json_value *held;
@@ -59,7 +58,6 @@ static struct str visible_held_previews(struct api_call *call)
 			buf_printf(&out, "%s%.*s", out.len ? "\n" : "", STR_ARG(line));
 	}
 	visible = out.is_spoiled ? STR("") : arena_str(&call->exchange->mem, buf_str(&out));
-	buf_fini(&out);
 	arena_fini(&scratch);
 	return visible;
 }

@@ -245,9 +245,8 @@ static void select_by_filter(struct api_call *call, const struct json_value *fil
 {
 	bool is_valid = filter->type == JSON_OBJECT;
 	struct str query;
-	struct buf text;
+	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = 4 * (size_t)API_BODY_MAX};
 
-	buf_init(&text, 4 * (size_t)API_BODY_MAX);
 	for (size_t i = 0; is_valid && i < filter->object.count; i++) {
 		const struct json_member *member = &filter->object.members[i];
 
@@ -266,7 +265,6 @@ static void select_by_filter(struct api_call *call, const struct json_value *fil
 		api_problem(call, PROBLEM_OVERLOADED, NULL);
 	else if (api_read_filter(call, query))
 		list_next(call);
-	buf_fini(&text);
 }
 
 static bool read_target(const struct json_value *item, struct target *out)

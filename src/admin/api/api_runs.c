@@ -180,9 +180,8 @@ static void answer(struct api_call *call)
 static struct str with_data_option(struct str text, const char *data, struct arena *mem)
 {
 	struct str rest = text, done = {0}, part;
-	struct buf out;
+	[[gnu::cleanup(buf_fini)]] struct buf out = {.max = STORE_DOCUMENT_VALUE_MAX};
 
-	buf_init(&out, STORE_DOCUMENT_VALUE_MAX);
 	for (size_t i = 0; str_split(&rest, '`', &part); i++) {
 		buf_printf(&out, "%s%.*s", i ? "`" : "", STR_ARG(part));
 		if (str_starts_with(part, STR("counterfoil ")))
@@ -190,7 +189,6 @@ static struct str with_data_option(struct str text, const char *data, struct are
 	}
 	if (!out.is_spoiled && out.len > text.len)
 		done = arena_str(mem, buf_str(&out));
-	buf_fini(&out);
 	return done.at ? done : text;
 }
 
@@ -405,12 +403,10 @@ static void select_runs(struct store_command *command)
 		return;
 	for (size_t i = command->kept.document_count; i-- > 0;) {
 		struct listed_run run;
-		struct arena scratch;
+		[[gnu::cleanup(arena_fini)]] struct arena scratch = {.ceiling = INT32_MAX};
 
-		arena_init(&scratch, INT32_MAX);
 		if (read_run(&command->kept.documents[i], &scratch, &run))
 			consider(call, &run);
-		arena_fini(&scratch);
 	}
 	for (size_t i = 0; i < listing->count; i++) {
 		if (!read_run(listing->runs[i].stored, command->mem, &listing->runs[i])) {

@@ -36,13 +36,11 @@ static void judge_next(struct api_call *call);
 static struct str masked_target(const struct api_call *call, struct str target)
 {
 	const struct store_operation *write = &call->command.operation;
-	struct buf out;
+	[[gnu::cleanup(buf_fini)]] struct buf out = {.max = API_BODY_MAX};
 
-	buf_init(&out, API_BODY_MAX);
 	mask_url(operation_action(gate_settings_of(call->admin->gate, write), write), target,
 		 TARGET_SHOWN, &out);
 	target = arena_str(&call->exchange->mem, buf_str(&out));
-	buf_fini(&out);
 	return target;
 }
 

@@ -37,7 +37,8 @@ static void reword(struct api_call *call, struct json_value *line, struct report
 	struct run_report *report = calloc(1, sizeof(*report));
 	const struct settings *settings = gate_settings_of(call->admin->gate, &find->operation);
 	const struct json_value *reviewed;
-	struct buf json, unused;
+	[[gnu::cleanup(buf_fini)]] struct buf unused = {.max = STORE_DOCUMENT_VALUE_MAX};
+	struct buf json;
 
 	if (!report)
 		return;
@@ -46,7 +47,6 @@ static void reword(struct api_call *call, struct json_value *line, struct report
 	run_report_resume(report);
 	open_write_review(settings, find, env_wall_ms(call->admin->gate->env), report);
 	buf_init(&json, STORE_DOCUMENT_VALUE_MAX);
-	buf_init(&unused, STORE_DOCUMENT_VALUE_MAX);
 	if (report->items[0].kind != item.kind)
 		run_report_json(report, run, true, &json, &unused);
 	reviewed = json_at(response_json(STR(""), text_take(&json, &call->exchange->mem),
@@ -54,7 +54,6 @@ static void reword(struct api_call *call, struct json_value *line, struct report
 			   STR("/items/0"));
 	if (reviewed)
 		*line = *reviewed;
-	buf_fini(&unused);
 	free(report);
 }
 

@@ -50,12 +50,11 @@ static void answer_file(struct api_call *call, const struct embedded_file *file)
 {
 	const struct str text = str_from(file->text);
 	char etag[ETAG_SIZE];
-	struct buf headers;
+	[[gnu::cleanup(buf_fini)]] struct buf headers = {.max = FILE_HEADERS_MAX};
 	bool is_cached;
 
 	snprintf(etag, sizeof(etag), "\"%016" PRIx64 "\"", (uint64_t)hash_to_int(text));
 	is_cached = is_known(call->exchange, etag);
-	buf_init(&headers, FILE_HEADERS_MAX);
 	buf_printf(&headers,
 		   "Content-Type: %s\r\nETag: %s\r\nCache-Control: no-cache\r\n"
 		   "Content-Security-Policy: " CONSOLE_POLICY "\r\n"
@@ -68,7 +67,6 @@ static void answer_file(struct api_call *call, const struct embedded_file *file)
 	else
 		exchange_answer(call->exchange, is_cached ? 304 : 200, buf_str(&headers),
 				is_cached ? STR("") : text);
-	buf_fini(&headers);
 }
 
 void api_console_page(struct api_call *call)

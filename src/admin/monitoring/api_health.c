@@ -114,9 +114,8 @@ void api_list_warnings(struct api_call *call)
 
 void api_metrics(struct api_call *call)
 {
-	struct buf body;
+	[[gnu::cleanup(buf_fini)]] struct buf body = {.max = API_ANSWER_MAX};
 
-	buf_init(&body, API_ANSWER_MAX);
 	admin_metrics(call->admin, &body);
 	if (body.is_spoiled)
 		exchange_abort(call->exchange);
@@ -125,21 +124,18 @@ void api_metrics(struct api_call *call)
 				STR("Content-Type: text/plain; version=0.0.4; charset=utf-8\r\n"
 				    "Cache-Control: no-store\r\n" ADMIN_GUARDS),
 				buf_str(&body));
-	buf_fini(&body);
 }
 
 /* Where the Link of every problem leads; the data listener has the same page. */
 void api_help(struct api_call *call)
 {
-	struct buf body;
+	[[gnu::cleanup(buf_fini)]] struct buf body = {.max = API_ANSWER_MAX};
 
-	buf_init(&body, API_ANSWER_MAX);
 	problem_help(&body, gate_settings(call->admin->gate), false);
 	if (body.is_spoiled)
 		exchange_abort(call->exchange);
 	else
 		admin_answer_text(call->exchange, 200, buf_str(&body));
-	buf_fini(&body);
 }
 
 const char *api_power_name(enum caller_power power)

@@ -108,16 +108,14 @@ static int keep_plain(struct str bundle, struct buf *out)
 static int remove_bundle(struct publisher *publisher, uint64_t index)
 {
 	char path[PATH_SIZE];
-	struct buf kept;
+	[[gnu::cleanup(buf_fini)]] struct buf kept = {.max = TILE_BUNDLE_MAX};
 	int count, r = read_file(&publisher->folder.reader, index, "", &publisher->file);
 
 	if (r != 0 || !publisher->file.len)
 		return r;
-	buf_init(&kept, TILE_BUNDLE_MAX);
 	count = keep_plain(buf_str(&publisher->file), &kept);
 	if (count > 0)
 		r = write_durably(publisher, index, kept_suffix, buf_str(&kept));
-	buf_fini(&kept);
 	if (r == 0 && count >= 0) {
 		(void)unlinkat(publisher->folder.fd, path_of(index, "", path), 0);
 		(void)unlinkat(publisher->folder.fd, path_of(index, expired_suffix, path), 0);

@@ -71,12 +71,11 @@ int publisher_compare_bytes(struct publisher *publisher, const char *anchor,
 int publisher_compare(struct publisher *publisher, const char *anchor, char *why, size_t why_size)
 {
 	struct log_folder folder;
-	struct buf bytes;
+	[[gnu::cleanup(buf_fini)]] struct buf bytes = {.max = NOTE_SIZE_MAX};
 	int r;
 
 	if (log_folder_open(&folder, anchor) != 0)
 		return explain(why, why_size, anchor, "cannot be opened as a directory");
-	buf_init(&bytes, NOTE_SIZE_MAX);
 	r = folder.reader.read(&folder, "checkpoint", &bytes);
 	if (r == 0)
 		r = publisher_compare_bytes(publisher, anchor, &bytes, why, why_size);
@@ -84,7 +83,6 @@ int publisher_compare(struct publisher *publisher, const char *anchor, char *why
 		r = 0;
 	else
 		r = explain(why, why_size, anchor, "has a checkpoint that cannot be read");
-	buf_fini(&bytes);
 	log_folder_close(&folder);
 	return r;
 }
@@ -144,14 +142,14 @@ int publisher_cosign(struct publisher *publisher, uint64_t size, struct str line
 		     bool *out_is_newest)
 {
 	bool is_newest = size == publisher->published;
-	struct buf old, cosigned;
+	[[gnu::cleanup(buf_fini)]] struct buf old = {.max = NOTE_SIZE_MAX};
+	struct buf cosigned;
 	struct note note;
 	char path[48];
 	int r;
 
 	if (publisher->is_behind)
 		return FAIL_IO;
-	buf_init(&old, NOTE_SIZE_MAX);
 	buf_init(&cosigned, NOTE_SIZE_MAX);
 	snprintf(path, sizeof(path), "checkpoints/%" PRIu64, size);
 	r = read_published(publisher, size, path, &old);
@@ -171,6 +169,5 @@ int publisher_cosign(struct publisher *publisher, uint64_t size, struct str line
 	}
 	*out_is_newest = is_newest;
 	buf_fini(&cosigned);
-	buf_fini(&old);
 	return r;
 }

@@ -184,10 +184,9 @@ int publisher_find(struct publisher *publisher, uint64_t to,
 {
 	struct tile tile = {.is_entries = true, .width = TILE_WIDTH};
 	uint64_t from = publisher->published, end;
-	struct buf bundle;
+	[[gnu::cleanup(buf_fini)]] struct buf bundle = {.max = TILE_BUNDLE_MAX};
 	int r = 0;
 
-	buf_init(&bundle, TILE_BUNDLE_MAX);
 	for (; r == 0 && from < to; from = end) {
 		tile.index = from / TILE_WIDTH;
 		end = (tile.index + 1) * TILE_WIDTH;
@@ -196,7 +195,6 @@ int publisher_find(struct publisher *publisher, uint64_t to,
 		if (r == 0)
 			r = find_in(buf_str(&bundle), from, end < to ? end : to, take, state);
 	}
-	buf_fini(&bundle);
 	return r > 0 ? PUBLISHER_FORKED : r;
 }
 

@@ -36,10 +36,9 @@ int evidence_write(struct prover *prover, const struct audit_entry *entry, struc
 {
 	uint8_t subkey[ENTRY_KEY_SIZE];
 	char hex[2 * sizeof(subkey)];
-	struct buf proof;
+	[[gnu::cleanup(buf_fini)]] struct buf proof = {.max = PROOF_SIZE_MAX};
 	int r;
 
-	buf_init(&proof, PROOF_SIZE_MAX);
 	r = prover_write(prover, entry->entry.seq, entry->bytes, &proof);
 	crypto_core_hchacha20(subkey, entry->entry.nonce, entry->key->secret, NULL);
 	hex_write(subkey, sizeof(subkey), hex);
@@ -51,7 +50,6 @@ int evidence_write(struct prover *prover, const struct audit_entry *entry, struc
 	json_pair(json, "proof", buf_str(&proof));
 	write_summary(entry->value, summary, salt, json);
 	json_close_object(json);
-	buf_fini(&proof);
 	return r;
 }
 
@@ -133,13 +131,13 @@ enum proof_verdict evidence_check(struct str file, const struct note_verifier *k
 {
 	enum proof_verdict verdict = PROOF_MALFORMED;
 	struct json_value *root, *items = NULL;
-	struct arena mem, item_mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = 4 * (size_t)EVIDENCE_SIZE_MAX};
+	struct arena item_mem;
 	struct json_error error;
 	uint64_t next = 0;
 
 	report->count = 0;
 	report->why = NULL;
-	arena_init(&mem, 4 * (size_t)EVIDENCE_SIZE_MAX);
 	if (json_read(file, &json_limits_default, &mem, &root, &error) == 0 &&
 	    root->type == JSON_OBJECT && root->object.count == 1)
 		items = json_member(root, STR(EVIDENCE_NAME));
@@ -155,6 +153,5 @@ enum proof_verdict evidence_check(struct str file, const struct note_verifier *k
 		if (report->on_item)
 			report->on_item(report->state, item);
 	}
-	arena_fini(&mem);
 	return verdict;
 }

@@ -257,12 +257,11 @@ int audit_head_read(const char *data, const struct note_verifier *witnesses, siz
 {
 	struct log_folder folder = {.fd = -1};
 	struct checkpoint checkpoint;
-	struct buf file;
+	[[gnu::cleanup(buf_fini)]] struct buf file = {.max = NOTE_SIZE_MAX};
 	struct note note;
 	int r;
 
 	require(count <= AUDIT_HEAD_WITNESSES_MAX);
-	buf_init(&file, NOTE_SIZE_MAX);
 	r = open_folder(data, &folder);
 	if (r == 0)
 		r = read_checkpoint(&folder, &file, &note, &checkpoint);
@@ -277,6 +276,5 @@ int audit_head_read(const char *data, const struct note_verifier *witnesses, siz
 		look_for_witnesses(&note, witnesses, count, out_head);
 	}
 	log_folder_close(&folder);
-	buf_fini(&file);
 	return r;
 }

@@ -452,14 +452,12 @@ int admin_ask_readiness(struct admin_client *client, struct str *out_problem)
 
 void admin_print_json(const struct admin_client *client)
 {
-	struct buf out;
+	[[gnu::cleanup(buf_fini)]] struct buf out = {.max = 2 * (size_t)ADMIN_ANSWER_MAX};
 	struct str text = buf_str(&client->text);
 
 	while (text.len && text.at[text.len - 1] == '\n')
 		text.len--;
-	buf_init(&out, 2 * (size_t)ADMIN_ANSWER_MAX);
 	terminal_append_json(&out, text);
 	fwrite(out.at, 1, out.len, stdout);
 	fputc('\n', stdout);
-	buf_fini(&out);
 }

@@ -122,15 +122,11 @@ enum proof_verdict audit_proof_check(struct str bytes, struct str since,
 				     const struct note_verifier *key,
 				     struct audit_proof_facts *out_facts)
 {
-	enum proof_verdict verdict;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = PROOF_MEMORY};
 
 	if (str_starts_with(bytes, STR("{")))
 		return evidence_check(bytes, key, &out_facts->evidence);
 	if (str_starts_with(bytes, old_word))
 		return check_consistency(bytes, since, key, out_facts);
-	arena_init(&mem, PROOF_MEMORY);
-	verdict = check_inclusion(bytes, key, &mem, out_facts);
-	arena_fini(&mem);
-	return verdict;
+	return check_inclusion(bytes, key, &mem, out_facts);
 }

@@ -116,10 +116,9 @@ void audit_view_difference(bool is_json, const struct operation_id *id,
 			   const struct audit_difference *difference)
 {
 	char text[OPERATION_ID_TEXT + 1];
-	struct buf out, line;
+	[[gnu::cleanup(buf_fini)]] struct buf out = {.max = SAID_MAX};
+	[[gnu::cleanup(buf_fini)]] struct buf line = {.max = SAID_MAX};
 
-	buf_init(&out, SAID_MAX);
-	buf_init(&line, SAID_MAX);
 	operation_id_write(id, text);
 	if (is_json) {
 		write_difference(text, difference, &line);
@@ -132,6 +131,4 @@ void audit_view_difference(bool is_json, const struct operation_id *id,
 	}
 	buf_append_byte(&out, '\n');
 	(void)fwrite(out.at, 1, out.len, stdout);
-	buf_fini(&line);
-	buf_fini(&out);
 }

@@ -107,13 +107,10 @@ int proof_view_verify(const char *path, const struct verify_order *order, bool i
 	struct story story;
 	struct audit_proof_facts facts = {.evidence = {.on_item = add_item, .state = &story}};
 	enum proof_verdict verdict;
-	struct buf bytes;
+	[[gnu::cleanup(buf_fini)]] struct buf bytes = {.max = EVIDENCE_SIZE_MAX};
 
-	buf_init(&bytes, EVIDENCE_SIZE_MAX);
-	if (!command_read_file(path, &bytes)) {
-		buf_fini(&bytes);
+	if (!command_read_file(path, &bytes))
 		return EXIT_USAGE;
-	}
 	buf_init(&story.text, EVIDENCE_SIZE_MAX);
 	arena_init(&story.mem, EVIDENCE_SIZE_MAX);
 	verdict = audit_proof_check(buf_str(&bytes), order->since, order->key, &facts);
@@ -123,7 +120,6 @@ int proof_view_verify(const char *path, const struct verify_order *order, bool i
 		print_failure(verdict, &facts, order->since.at != NULL, is_json);
 	arena_fini(&story.mem);
 	buf_fini(&story.text);
-	buf_fini(&bytes);
 	if (verdict == PROOF_UNKNOWN)
 		return EXIT_KEY_MISMATCH;
 	return verdict == PROOF_HOLDS ? EXIT_DONE : EXIT_NOT_SO;

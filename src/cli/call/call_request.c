@@ -136,15 +136,13 @@ static int read_step(const struct command_call *call, struct arena *mem,
 /* All of a file ("-": standard input). EXIT_DONE, or the exit status after a message. */
 static int read_file(const char *path, size_t max, struct arena *mem, struct str *out)
 {
-	struct buf bytes;
+	[[gnu::cleanup(buf_fini)]] struct buf bytes = {.max = max + 1};
 	bool is_read;
 
-	buf_init(&bytes, max + 1);
 	is_read = command_read_file(path, &bytes);
 	if (bytes.len > max)
 		command_message("%s is longer than %zu bytes", path, max);
 	*out = arena_str(mem, buf_str(&bytes));
-	buf_fini(&bytes);
 	return is_read && out->at && out->len <= max ? EXIT_DONE : EXIT_USAGE;
 }
 

@@ -53,17 +53,15 @@ static void object_begin(struct object *object)
 /* As one line, and freed. False: no memory, and nothing is printed. */
 static bool object_print(struct object *object)
 {
-	struct buf clean;
+	[[gnu::cleanup(buf_fini)]] struct buf clean = {.max = VIEW_MAX};
 	bool is_whole;
 
-	buf_init(&clean, VIEW_MAX);
 	terminal_append_json(&clean, buf_str(&object->out));
 	is_whole = !object->out.is_spoiled && !clean.is_spoiled;
 	if (is_whole) {
 		fwrite(clean.at, 1, clean.len, stdout);
 		putchar('\n');
 	}
-	buf_fini(&clean);
 	buf_fini(&object->out);
 	return is_whole;
 }
@@ -121,7 +119,7 @@ bool call_print_list(const struct journal_entry *entries, size_t count, bool is_
 		{"ATTEMPTS", 8}, {"KEY", 36},  {"CHANGED", 24},
 	};
 	struct table table;
-	struct buf out;
+	[[gnu::cleanup(buf_fini)]] struct buf out = {.max = VIEW_MAX};
 
 	if (is_json)
 		return print_list_json(entries, count);
@@ -145,10 +143,8 @@ bool call_print_list(const struct journal_entry *entries, size_t count, bool is_
 		time_format(entry->changed_ms, changed);
 		table_add(&table, cells);
 	}
-	buf_init(&out, VIEW_MAX);
 	table_write(&table, &out);
 	fwrite(out.at, 1, out.len, stdout);
-	buf_fini(&out);
 	return true;
 }
 

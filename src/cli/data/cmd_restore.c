@@ -173,7 +173,7 @@ static int mark_directory(const char *data, const struct reason *why)
 
 static void print_hold(const struct command_call *call, const char *data, const char *taken)
 {
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = RESTORE_HOLD_MEMORY};
 
 	if (admin_wants_json(call)) {
 		printf(taken[0] ? "{\"held\":true,\"taken\":\"%s\"}\n" : "{\"held\":true%s}\n",
@@ -183,9 +183,7 @@ static void print_hold(const struct command_call *call, const char *data, const 
 	if (taken[0])
 		printf("Restored the backup of %s.\n", taken);
 	puts("Start the gateway to replay known keys and review its pending operations.");
-	arena_init(&mem, RESTORE_HOLD_MEMORY);
 	puts(restore_hold_message(data, &mem));
-	arena_fini(&mem);
 }
 
 static int restore(const struct command_call *call, const struct data_place *place)

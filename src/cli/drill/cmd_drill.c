@@ -170,9 +170,8 @@ static int write_to_file(const char *file, const struct buf *text)
 static int write_report(const struct drill_report *report, const struct wanted *wanted)
 {
 	int status = EXIT_DONE;
-	struct buf text;
+	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = REPORT_BYTES_MAX};
 
-	buf_init(&text, REPORT_BYTES_MAX);
 	if (wanted->form->write == write_plain_table && !wanted->file)
 		report_table(report, isatty(STDOUT_FILENO) && !getenv("NO_COLOR"),
 			     line_columns(stdout), &text);
@@ -186,7 +185,6 @@ static int write_report(const struct drill_report *report, const struct wanted *
 	} else {
 		fwrite(text.at, 1, text.len, stdout);
 	}
-	buf_fini(&text);
 	return status;
 }
 
@@ -343,7 +341,7 @@ static int check_line(const struct command_call *call)
 static int run_drill(const struct command_call *call)
 {
 	struct wish wish = {0};
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = DRILL_MEMORY_MAX};
 	int status = check_line(call);
 
 	if (status == 0)
@@ -354,10 +352,7 @@ static int run_drill(const struct command_call *call)
 		status = read_names(call, OPTION_SKIP, wish.choice.skip, &wish.choice.skip_count);
 	if (status != 0)
 		return status;
-	arena_init(&mem, DRILL_MEMORY_MAX);
-	status = call->program ? drill_command(call, &wish, &mem) : drill_all(call, &wish, &mem);
-	arena_fini(&mem);
-	return status;
+	return call->program ? drill_command(call, &wish, &mem) : drill_all(call, &wish, &mem);
 }
 
 static int run(const struct command_call *given)

@@ -251,14 +251,12 @@ static bool check_key(const struct init_choices *choices, struct init_write *wri
 				      i < trace_count(choices->all.trace);
 	     i++) {
 		const struct trace_event *event = &choices->all.trace->events[i];
-		struct arena mem;
+		[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = TRACE_PARSE_MEMORY};
 
 		if (choices->write_of[i] != write || event->is_refused ||
 		    event->request.payload.body.len != event->request.body_len)
 			continue;
-		arena_init(&mem, TRACE_PARSE_MEMORY);
 		keys[count] = read_key(write, &event->request, choices->mem, &mem);
-		arena_fini(&mem);
 		if (!keys[count])
 			return false;
 		for (size_t j = 0; j < count; j++)

@@ -396,14 +396,12 @@ static void write_tokens(const struct draft *draft)
 void init_file_write_head(struct str data, struct buf *out)
 {
 	char path[PATH_MAX] = "";
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = SETTINGS_FILE_MAX};
 
-	arena_init(&mem, SETTINGS_FILE_MAX);
 	buf_printf(out, HEADING,
 		   data.len
 			   ? arena_printf(&mem, "${HOME}%s", data.at).at
 			   : search_quote(str_from(realpath(local_named_directory(), path)), &mem));
-	arena_fini(&mem);
 }
 
 bool init_file_write(struct init_writes *all, struct arena *mem, struct buf *out)

@@ -316,9 +316,8 @@ static void write_success(const struct init_write *write, struct str member, str
 void init_outcome_write(const struct init_write *write, struct buf *out)
 {
 	struct str root = STR(""), member;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = TRACE_PARSE_MEMORY};
 
-	arena_init(&mem, TRACE_PARSE_MEMORY);
 	member = write->accepted_count ? choose_member(write, &mem, &root) : STR("");
 	if (str_starts_with(member, STR(TEXT_POINTER))) /* it continues the tool's failed_when */
 		buf_printf(out,
@@ -340,7 +339,6 @@ void init_outcome_write(const struct init_write *write, struct buf *out)
 			   "    # job: {get: \"/jobs/{response%s/id}\", state: /status, completed: "
 			   "[done], failed: [failed]}\n",
 			   root.at, root.at);
-	arena_fini(&mem);
 }
 
 /* An ID counts beside the request's fields. Elsewhere it may be the author's. */

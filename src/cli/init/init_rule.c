@@ -303,9 +303,8 @@ static const char *check(const struct init_rule *rule, struct arena *mem)
 {
 	struct settings *settings = NULL;
 	const char *wrong;
-	struct buf text;
+	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = SETTINGS_FILE_MAX};
 
-	buf_init(&text, SETTINGS_FILE_MAX);
 	buf_printf(&text,
 		   "version: 2\nupstreams: {default: {url: \"http://127.0.0.1:1\"}}\n"
 		   "mcp_servers: {server: {}}\nactions:\n  write:\n    %s\n",
@@ -322,7 +321,6 @@ static const char *check(const struct init_rule *rule, struct arena *mem)
 		wrong = "its program is missing or not executable; give its path from the file's "
 			"directory, as in ./find";
 	settings_free(settings);
-	buf_fini(&text);
 	return wrong;
 }
 

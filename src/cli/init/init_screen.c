@@ -60,15 +60,13 @@ void init_print_details(struct str lines, struct arena *mem)
 {
 	size_t width = str_starts_with(lines, STR("--")) ? 0 : line_columns(stderr);
 	struct str line;
-	struct buf row;
+	[[gnu::cleanup(buf_fini)]] struct buf row = {.max = SETTINGS_FILE_MAX};
 
-	buf_init(&row, SETTINGS_FILE_MAX);
 	for (; lines.len && str_split(&lines, '\n', &line); buf_clear(&row)) {
 		line_cut(&row, arena_printf(mem, "  %.*s", STR_ARG(str_trim(line))),
 			 width ? width : SIZE_MAX);
 		fprintf(stderr, "%.*s\n", STR_ARG(buf_str(&row)));
 	}
-	buf_fini(&row);
 }
 
 static void print_notes(const struct init_writes *all, struct arena *mem)
@@ -127,7 +125,7 @@ void init_screen_print(const struct init_writes *all)
 	struct arena *mem = all->notes.mem;
 	bool shows_hosts = !width;
 	struct table table;
-	struct buf text;
+	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = SETTINGS_FILE_MAX};
 
 	if (!all->count || !table_begin(&table, columns + from, COLUMNS - from, all->count, mem))
 		return;
@@ -146,10 +144,8 @@ void init_screen_print(const struct init_writes *all)
 	}
 	if (width)
 		table_fit(&table, 0, width);
-	buf_init(&text, SETTINGS_FILE_MAX);
 	table_write(&table, &text);
 	printf("%s%.*s", width ? "" : "\n", STR_ARG(buf_str(&text)));
-	buf_fini(&text);
 	fflush(stdout);
 	print_notes(all, mem);
 }

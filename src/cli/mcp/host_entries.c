@@ -109,14 +109,12 @@ void host_entries_visit(const char *path, struct str text,
 {
 	struct arena mem;
 	struct document document = {.text = text, .format = format_of(path, text), .mem = &mem};
-	struct buf unused;
+	[[gnu::cleanup(buf_fini)]] struct buf unused = {.max = 0};
 
 	arena_init(&mem, TREE_MEMORY);
-	buf_init(&unused, 0);
 	if (document_read(&document) == 0)
 		(void)rewrite_servers(&(struct rewrite){.report = report, .owner = owner},
 				      &document, &unused);
-	buf_fini(&unused);
 	arena_fini(&mem);
 }
 
@@ -138,15 +136,13 @@ void host_print(const char *format, ...)
 void host_print_listing(const char *host, const char *path, struct str listing)
 {
 	struct str line;
-	struct buf rows;
+	[[gnu::cleanup(buf_fini)]] struct buf rows = {.max = 2 * (size_t)HOST_FILE_MAX};
 
 	host_print("%s%s%s%s", path, host ? " (" : "", host ? host : "", host ? ")" : "");
-	buf_init(&rows, 2 * (size_t)HOST_FILE_MAX);
 	listing = listing.len ? listing : STR("  no MCP servers\n");
 	while (listing.len && str_split(&listing, '\n', &line))
 		line_wrap(&rows, line, line_columns(stdout), str_span(line, " ") + 2);
 	fwrite(rows.at, 1, rows.len, stdout);
-	buf_fini(&rows);
 }
 
 bool host_confirm(const char *verb, unsigned count, const char *noun)

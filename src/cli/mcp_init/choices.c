@@ -36,9 +36,8 @@ static void print_tool(const struct found_tool *tool, size_t number, size_t titl
 {
 	struct str description = span_text(editor, SPAN_AT(tool->definition, "description"));
 	size_t columns = line_columns(stdout), room;
-	struct buf line;
+	[[gnu::cleanup(buf_fini)]] struct buf line = {.max = (size_t)4 * INIT_LINE_SIZE};
 
-	buf_init(&line, (size_t)4 * INIT_LINE_SIZE);
 	terminal_append(&line, tool->title);
 	while (terminal_width(buf_str(&line)) < title_width && buf_append_byte(&line, ' ') == 0)
 		continue;
@@ -49,7 +48,6 @@ static void print_tool(const struct found_tool *tool, size_t number, size_t titl
 		terminal_append_cut(&line, str_cut(description, str_find(description, '\n')),
 				    columns ? room : DESCRIPTION_WIDTH);
 	printf("%4zu  %.*s\n", number, STR_ARG(str_trim(buf_str(&line))));
-	buf_fini(&line);
 }
 
 static void print_group(struct offer *offer, struct found *found, enum tool_effect effect,

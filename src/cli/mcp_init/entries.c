@@ -70,10 +70,10 @@ static struct str show_command(const struct rewrite_entry *entry, struct editor 
 {
 	const struct document_node *directory = document_member(entry->table, STR("cwd"));
 	struct str previous = STR("");
-	struct buf line, word;
+	[[gnu::cleanup(buf_fini)]] struct buf word = {.max = MCP_LAUNCH_MAX};
+	struct buf line;
 
 	buf_init(&line, MCP_LAUNCH_MAX);
-	buf_init(&word, MCP_LAUNCH_MAX);
 	for (const struct document_node *item = document_first(entry->env); item; item = item->next)
 		buf_printf(&line, "%.*s=… ", STR_ARG(item->name));
 	for (const struct document_node *item = entry->command; item;
@@ -90,7 +90,6 @@ static struct str show_command(const struct rewrite_entry *entry, struct editor 
 	}
 	if (directory && directory->kind == DOCUMENT_STRING)
 		buf_printf(&line, " (in %.*s)", STR_ARG(directory->text));
-	buf_fini(&word);
 	return editor_take(editor, &line);
 }
 
@@ -196,18 +195,14 @@ static bool read_entries(struct reading *reading, const char *path, struct str t
 				.is_file = host_is_file,
 				.owner = reading,
 				.keeps_remote = keep_if_needed};
-	struct buf installed, unused;
+	[[gnu::cleanup(buf_fini)]] struct buf installed = {.max = 2 * (size_t)HOST_FILE_MAX};
+	[[gnu::cleanup(buf_fini)]] struct buf unused = {.max = 2 * (size_t)HOST_FILE_MAX};
 	bool is_read;
 
-	buf_init(&installed, 2 * (size_t)HOST_FILE_MAX);
-	buf_init(&unused, 2 * (size_t)HOST_FILE_MAX);
 	is_read = host_entries_rewrite(&trial, path, text, NULL, NULL, &installed);
 	trial.report = add_entry;
-	is_read = is_read && host_entries_rewrite(&trial, path, buf_str(&installed),
-						  &reading->listing, NULL, &unused);
-	buf_fini(&installed);
-	buf_fini(&unused);
-	return is_read;
+	return is_read && host_entries_rewrite(&trial, path, buf_str(&installed), &reading->listing,
+					       NULL, &unused);
 }
 
 void found_add_file(void *owner, const char *host, const char *path)

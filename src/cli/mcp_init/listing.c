@@ -48,14 +48,12 @@ struct job {
 /* One write, so that the links of two servers do not mix. */
 static void show_link(const struct job *job, struct str link)
 {
-	struct buf text;
+	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = (size_t)4 * BRIDGE_LOG_MAX};
 
-	buf_init(&text, (size_t)4 * BRIDGE_LOG_MAX);
 	buf_printf(&text, "To sign in to %s, open this link within 5 minutes:\n",
 		   job->server->name.at);
 	terminal_append(&text, link);
 	dprintf(job->messages, "%.*s\n", STR_ARG(buf_str(&text)));
-	buf_fini(&text);
 }
 
 static const char *watch_sign_in(void *owner, int64_t *until_ms)
@@ -178,7 +176,7 @@ static void report_failure(const struct job *job, struct str why, struct str log
 			   struct found *found)
 {
 	struct str line;
-	struct buf shown;
+	[[gnu::cleanup(buf_fini)]] struct buf shown = {.max = (size_t)2 * LOG_TAIL};
 	size_t left = 0;
 
 	if (job->launch->runs_bridge)
@@ -188,7 +186,6 @@ static void report_failure(const struct job *job, struct str why, struct str log
 	why = why.len ? why : STR("the server did not list its tools in time");
 	found_note(found, "", job->server->name,
 		   arena_printf(&found->editor.mem, ": %.*s", STR_ARG(why)));
-	buf_init(&shown, (size_t)2 * LOG_TAIL);
 	for (size_t i = 0; i < log.len; i++)
 		left += log.at[i] == '\n';
 	if (log.len == LOG_TAIL) /* its first line may be the rest of a secret */
@@ -200,7 +197,6 @@ static void report_failure(const struct job *job, struct str why, struct str log
 			command_message("%s: | %.*s", job->server->name.at,
 					STR_ARG(buf_str(&shown)));
 	}
-	buf_fini(&shown);
 	job->server->is_incomplete = true;
 }
 

@@ -177,15 +177,13 @@ static bool is_required(const struct json_value *schema, struct str name)
 static void report_missing_field(const struct found_tool *tool, const struct rule_part *part,
 				 const struct json_value *properties)
 {
-	struct buf names;
+	[[gnu::cleanup(buf_fini)]] struct buf names = {.max = COMMAND_MESSAGE_MAX};
 
-	buf_init(&names, COMMAND_MESSAGE_MAX);
 	for (size_t i = 0; i < properties->object.count; i++)
 		buf_printf(&names, "%s%.*s", i ? ", " : "",
 			   STR_ARG(properties->object.members[i].name));
 	command_message("%s has no field `%.*s`; choose from: %.*s", tool->title.at,
 			STR_ARG(part->name), STR_ARG(names.len ? buf_str(&names) : STR("none")));
-	buf_fini(&names);
 }
 
 /* False after a message. */

@@ -291,9 +291,8 @@ static void print_groups(struct draft *draft, bool is_protected)
 	size_t rows = is_protected ? PROTECTED_ROWS : UNPROTECTED_ROWS, used = SIZE_MAX;
 	const char *separator = one.len && two.len ? "; " : "";
 	struct arena *mem = &draft->found->editor.mem;
-	struct buf wrapped;
+	[[gnu::cleanup(buf_fini)]] struct buf wrapped = {.max = SETTINGS_FILE_MAX};
 
-	buf_init(&wrapped, SETTINGS_FILE_MAX);
 	for (size_t max = NAMES_SHOWN_MAX; max && used > rows; max--) {
 		if (is_protected)
 			text = arena_printf(mem, "Wrote %s. Protected%s%s%s%s%s.", draft->file.path,
@@ -310,7 +309,6 @@ static void print_groups(struct draft *draft, bool is_protected)
 		for (size_t i = used = 0; i < wrapped.len; i++)
 			used += wrapped.at[i] == '\n';
 	}
-	buf_fini(&wrapped);
 	if (one.len || two.len)
 		line_print(stdout, "", text);
 }
@@ -372,15 +370,13 @@ static struct str choose_data(const struct draft *draft)
 
 static int save(const struct command_call *call, struct draft *draft)
 {
-	struct buf text;
+	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = SETTINGS_FILE_MAX};
 	int status;
 
-	buf_init(&text, SETTINGS_FILE_MAX);
 	write_file(draft, choose_data(draft), &text);
 	if (text.is_spoiled)
 		command_message("there are too many tools; no file was written");
 	status = text.is_spoiled ? EXIT_NOT_SO : init_output_save(draft->file.path, &text);
-	buf_fini(&text);
 	if (status != EXIT_DONE)
 		return status;
 	print_result(draft);

@@ -247,17 +247,15 @@ static bool pick(struct question *question, const struct json_value *hit)
 
 bool resolve_add_response(const char *path, struct json_writer *json)
 {
-	struct buf text;
+	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = RESPONSE_MAX + 1};
 	bool is_read;
 
-	buf_init(&text, RESPONSE_MAX + 1);
 	is_read = command_read_file(path, &text);
 	if (is_read && (text.len > RESPONSE_MAX || !json_is_utf8(buf_str(&text)))) {
 		command_message("%s must be uncompressed UTF-8 text of at most 256 KiB", path);
 		is_read = false;
 	}
 	json_pair(json, "response", buf_str(&text));
-	buf_fini(&text);
 	return is_read;
 }
 

@@ -69,13 +69,11 @@ static int fetch_setup(struct remote *remote, struct run_shared *shared)
 {
 	char why[REMOTE_WHY_SIZE] = "out of memory";
 	const char *wrong = why;
-	struct buf body;
+	[[gnu::cleanup(buf_fini)]] struct buf body = {.max = REMOTE_BODY_MAX};
 
-	buf_init(&body, REMOTE_BODY_MAX);
 	if (curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK &&
 	    remote_call(remote, "GET", REMOTE_SETUP, &body, why))
 		wrong = remote_read_setup(buf_str(&body), remote, shared);
-	buf_fini(&body);
 	if (wrong)
 		command_message("cannot use the gateway at %s: %s", remote->url, wrong);
 	return wrong ? EXIT_NOT_SO : EXIT_DONE;

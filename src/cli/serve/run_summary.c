@@ -78,10 +78,9 @@ void run_summary_print(struct proxy_listener *listener, struct run_wrappers *wra
 {
 	const struct link *link = listener->link;
 	const struct attach_task *task = &link->attach.hello.task;
-	struct buf brief;
+	[[gnu::cleanup(buf_fini)]] struct buf brief = {.max = SUMMARY_MAX};
 	bool has_unmatched;
 
-	buf_init(&brief, SUMMARY_MAX);
 	has_unmatched = run_coverage_report(listener, &brief);
 	run_summary_review(listener->link);
 	count_wrappers(wrappers, &link->shared->counters);
@@ -96,7 +95,6 @@ void run_summary_print(struct proxy_listener *listener, struct run_wrappers *wra
 	else
 		print_hosts(listener, link->attach.hello.config[0] || link->shared->target_count,
 			    buf_str(&brief));
-	buf_fini(&brief);
 }
 
 /* `remote` is the line of a central gateway, if that counts everything. */
@@ -107,9 +105,8 @@ static void print_counts(const struct link *link, struct str remote)
 	bool has_stopped =
 		link->attach_count &&
 		(link->attach.fd < 0 || attach_await(link->attach.fd, 0) || link->attach_count > 1);
-	struct buf line;
+	[[gnu::cleanup(buf_fini)]] struct buf line = {.max = SUMMARY_MAX};
 
-	buf_init(&line, SUMMARY_MAX);
 	shared->counters.unapproved += run_report_count(&shared->report, REPORT_UNAPPROVED);
 	run_figures_complete(&figures, &shared->counters);
 	run_figures_write(&figures,
@@ -118,7 +115,6 @@ static void print_counts(const struct link *link, struct str remote)
 	command_message(
 		"%s: %.*s%s", shared->id, STR_ARG(remote.len ? remote : buf_str(&line)),
 		shared->counters.requests || figures.writes ? "" : "; no request was intercepted");
-	buf_fini(&line);
 }
 
 /* Prints and clears it. */
@@ -132,17 +128,15 @@ static void print_line(const char *prefix, struct buf *line)
 static bool print_rows(struct str rows)
 {
 	size_t columns = line_columns(stderr);
-	struct buf cut;
+	[[gnu::cleanup(buf_fini)]] struct buf cut = {.max = LINE_MAX_BYTES};
 	struct str row;
 
 	if (columns <= strlen(INDENT) || !rows.len)
 		return false;
-	buf_init(&cut, LINE_MAX_BYTES);
 	for (; str_split(&rows, '\n', &row) && row.len; buf_clear(&cut)) {
 		line_cut(&cut, row, columns - strlen(INDENT));
 		fprintf(stderr, INDENT "%.*s\n", STR_ARG(buf_str(&cut)));
 	}
-	buf_fini(&cut);
 	return true;
 }
 
@@ -150,9 +144,8 @@ static void print_item(const char *prefix, const struct report_item *item, const
 		       const char *data)
 {
 	const struct report_place *place = &item->place;
-	struct buf line;
+	[[gnu::cleanup(buf_fini)]] struct buf line = {.max = LINE_MAX_BYTES};
 
-	buf_init(&line, LINE_MAX_BYTES);
 	buf_printf(&line, "%s%s%s%s: ", place->method, place->method[0] ? " " : "",
 		   place->host[0] ? place->host : "Other writes", place->path);
 	report_write_event(item, &line);
@@ -164,7 +157,6 @@ static void print_item(const char *prefix, const struct report_item *item, const
 	if (item->kind == REPORT_UNKNOWN && item->lacks_probe && place->path[0] == '/')
 		buf_printf(&line, ". To automate that check, add a probe with init --search");
 	print_line(prefix, &line);
-	buf_fini(&line);
 }
 
 /* Scripts must take it neither for the summary line nor for a line below that. */
@@ -182,9 +174,8 @@ static bool print_items(const struct report_lines *shown, const struct report_it
 			size_t count, const struct link *link, const char *data)
 {
 	bool has_rows = false;
-	struct buf rows;
+	[[gnu::cleanup(buf_fini)]] struct buf rows = {.max = LINE_MAX_BYTES};
 
-	buf_init(&rows, LINE_MAX_BYTES);
 	for (size_t i = 0; i < count; i++) {
 		buf_clear(&rows);
 		if (run_report_is_redundant(&link->shared->report, shown, &items[i]))
@@ -195,7 +186,6 @@ static bool print_items(const struct report_lines *shown, const struct report_it
 		else
 			print_item(INDENT, &items[i], link, data);
 	}
-	buf_fini(&rows);
 	return has_rows;
 }
 
@@ -213,10 +203,9 @@ static bool is_beside_file(const char *data)
 static void print_report(const struct link *link, const char *data)
 {
 	struct report_lines shown;
-	struct buf line;
+	[[gnu::cleanup(buf_fini)]] struct buf line = {.max = LINE_MAX_BYTES};
 	bool has_rows;
 
-	buf_init(&line, LINE_MAX_BYTES);
 	data = is_beside_file(data) ? NULL : data;
 	run_report_read(&link->shared->report, true, &shown);
 	has_rows = print_items(&shown, shown.replays, shown.replay_count, link, data);
@@ -229,19 +218,16 @@ static void print_report(const struct link *link, const char *data)
 		report_end_command(data, &line);
 		print_line(INDENT, &line);
 	}
-	buf_fini(&line);
 }
 
 static void print_coverage(struct proxy_listener *listener, bool has_unmatched)
 {
-	struct buf line;
+	[[gnu::cleanup(buf_fini)]] struct buf line = {.max = LINE_MAX_BYTES};
 
-	buf_init(&line, LINE_MAX_BYTES);
 	if (has_unmatched)
 		run_coverage_write_routes(&listener->link->shared->coverage, &line);
 	if (line.len)
 		print_line(INDENT, &line);
-	buf_fini(&line);
 }
 
 static void append_flag(const struct host *host, struct buf *out)
@@ -267,9 +253,8 @@ static void print_hosts(struct proxy_listener *listener, bool has_file, struct s
 	char text[HOST_TEXT_SIZE];
 	const struct host *hosts[CONTACTS_MAX];
 	size_t total = 0, count, width = 0;
-	struct buf line;
+	[[gnu::cleanup(buf_fini)]] struct buf line = {.max = LINE_MAX_BYTES};
 
-	buf_init(&line, LINE_MAX_BYTES);
 	pthread_mutex_lock(&contacts->lock);
 	for (size_t i = 0; i < contacts->count; i++) {
 		if (!name_is_among(str_from(contacts->hosts[i].name), VENDOR_MODEL_HOSTS))
@@ -308,7 +293,6 @@ static void print_hosts(struct proxy_listener *listener, bool has_file, struct s
 		fprintf(stderr, "    and %s%zu more\n", contacts->has_more ? "over " : "",
 			total - count);
 	pthread_mutex_unlock(&contacts->lock);
-	buf_fini(&line);
 }
 
 static unsigned long long count_in(const struct json_value *object, const char *name)
@@ -322,9 +306,8 @@ static bool print_remote_lines(const struct json_value *group)
 {
 	bool has_rows = false;
 	const struct json_value *items = json_member(group, STR("items"));
-	struct buf line;
+	[[gnu::cleanup(buf_fini)]] struct buf line = {.max = LINE_MAX_BYTES};
 
-	buf_init(&line, LINE_MAX_BYTES);
 	for (size_t i = 0; i < op_count(items) && i < REPORT_LINES_MAX; i++) {
 		const struct json_value *item = items->array.items[i];
 		struct str method = json_member_str(item, "method"),
@@ -345,7 +328,6 @@ static bool print_remote_lines(const struct json_value *group)
 	}
 	if (count_in(group, "omitted"))
 		fprintf(stderr, INDENT "and %llu more.\n", count_in(group, "omitted"));
-	buf_fini(&line);
 	return has_rows;
 }
 
@@ -384,13 +366,11 @@ void run_summary_print_remote(struct proxy_listener *listener, struct run_wrappe
 	char target[SUMMARY_MAX], why[REMOTE_WHY_SIZE];
 	struct json_value *report = NULL;
 	struct json_error unused;
-	struct arena mem;
-	struct buf body;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = (size_t)8 * REMOTE_BODY_MAX};
+	[[gnu::cleanup(buf_fini)]] struct buf body = {.max = REMOTE_BODY_MAX};
 
 	snprintf(target, sizeof(target), "/.counterfoil/run?connections=%u&elapsed_ms=%lld",
 		 remote->used_count, (long long)(env_wall_ms(&env_machine) - shared->started_ms));
-	buf_init(&body, REMOTE_BODY_MAX);
-	arena_init(&mem, (size_t)8 * REMOTE_BODY_MAX);
 	if (remote_call(remote, "POST", target, &body, why) &&
 	    json_read(buf_str(&body), &json_limits_default, &mem, &report, &unused) == 0 &&
 	    json_member(report, STR("writes")))
@@ -409,8 +389,6 @@ void run_summary_print_remote(struct proxy_listener *listener, struct run_wrappe
 	print_wrappers(wrappers);
 	if (report && !count_in(report, "writes"))
 		print_hosts(listener, true, STR(""));
-	arena_fini(&mem);
-	buf_fini(&body);
 }
 
 static void redirect_stderr(const char *data, const char *name)
@@ -430,9 +408,8 @@ void run_summary_save_gaps(struct proxy_listener *listener)
 {
 	const struct link *link = listener->link;
 	struct report_lines shown;
-	struct buf line;
+	[[gnu::cleanup(buf_fini)]] struct buf line = {.max = LINE_MAX_BYTES};
 
-	buf_init(&line, LINE_MAX_BYTES);
 	run_coverage_report(listener, &line);
 	run_report_read(&link->shared->report, true, &shown);
 	redirect_stderr(listener->data, RUN_GAPS_FILE);
@@ -452,5 +429,4 @@ void run_summary_save_gaps(struct proxy_listener *listener)
 	run_coverage_write_hosts(&listener->contacts, &line);
 	if (line.len)
 		print_line("", &line);
-	buf_fini(&line);
 }

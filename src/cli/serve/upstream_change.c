@@ -24,20 +24,18 @@ static int find_live_write(struct gate *gate)
 	int r = 0;
 
 	while (r == 0 && page.has_more) {
-		struct arena mem;
+		[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = LIST_MEMORY};
 		struct store_command list = {
 			.kind = STORE_LIST,
 			.mem = &mem,
 			.page = {.before = page.next_before, .limit = page.limit}};
 
-		arena_init(&mem, LIST_MEMORY);
 		gate_ask_now(gate->store, &list);
 		r = list.result;
 		for (size_t i = 0; r == 0 && i < list.list.found_count; i++)
 			r = operation_is_open(list.list.found[i].state) ||
 			    list.list.found[i].expires_ms > now_ms;
 		page = list.page;
-		arena_fini(&mem);
 	}
 	return r;
 }
@@ -63,13 +61,12 @@ int upstream_change_check(struct gate *gate, char *why, size_t why_size)
 	struct str url = settings->upstreams->url.text;
 	struct masked_path room;
 	char value[PATH_MAX];
-	struct buf stored;
+	[[gnu::cleanup(buf_fini)]] struct buf stored = {.max = STORE_DOCUMENT_VALUE_MAX};
 	bool has_changed;
 	int r;
 
 	snprintf(value, sizeof(value), "%016llx%.*s", (unsigned long long)hash_to_int(url),
 		 STR_ARG(path_mask(url, &room)));
-	buf_init(&stored, STORE_DOCUMENT_VALUE_MAX);
 	r = documents_read(gate, DOCUMENT, &stored);
 	has_changed = !str_starts_with(buf_str(&stored), str_of(value, DIGEST_DIGITS));
 	if (r == 0 && has_changed && stored.len && gate->overrides.is_data_implied)
@@ -82,6 +79,5 @@ int upstream_change_check(struct gate *gate, char *why, size_t why_size)
 	else if (r > 0)
 		r = refuse(settings->data.at, str_from_index(buf_str(&stored), DIGEST_DIGITS),
 			   value, why, why_size);
-	buf_fini(&stored);
 	return r;
 }

@@ -172,10 +172,9 @@ static struct str json_of(const struct json_value *value, struct arena *mem)
 
 static void append_member(struct buf *out, struct str name, struct str text)
 {
-	struct buf cleaned;
+	[[gnu::cleanup(buf_fini)]] struct buf cleaned = {.max = 4 * name.len + 64};
 	size_t width;
 
-	buf_init(&cleaned, 4 * name.len + 64);
 	terminal_append(&cleaned, name);
 	width = terminal_width(buf_str(&cleaned));
 	buf_append_str(out, STR("  "));
@@ -183,7 +182,6 @@ static void append_member(struct buf *out, struct str name, struct str text)
 	for (; width < MEMBER_WIDTH; width++)
 		buf_append_byte(out, ' ');
 	out->is_spoiled |= cleaned.is_spoiled;
-	buf_fini(&cleaned);
 	buf_append_byte(out, ' ');
 	terminal_append(out, text);
 	buf_append_byte(out, '\n');

@@ -190,15 +190,13 @@ void resolve_view_search_help(const struct json_value *write, struct str last, s
 static void append_hit(const struct json_value *hit, struct str label, struct buf *out)
 {
 	struct str rest = json_str_at(hit, STR("/preview/body")), line;
-	struct buf joined;
+	[[gnu::cleanup(buf_fini)]] struct buf joined = {.max = LINE_MAX_BYTES};
 
-	buf_init(&joined, LINE_MAX_BYTES);
 	while (rest.len && str_split(&rest, '\n', &line))
 		buf_printf(&joined, "%s%.*s", joined.len ? " " : "", STR_ARG(str_trim(line)));
 	buf_printf(out, "  %.*s  ", STR_ARG(label));
 	line_cut(out, buf_str(&joined), HIT_COLUMNS);
 	buf_append_byte(out, '\n');
-	buf_fini(&joined);
 }
 
 static void append_sentence(struct buf *out, const char *before, struct str text, const char *after)

@@ -21,14 +21,10 @@ static size_t width_of(const struct table *table, struct str text)
 
 static struct str clean(const struct table *table, struct str text, size_t width_max)
 {
-	struct str cell;
-	struct buf out;
+	[[gnu::cleanup(buf_fini)]] struct buf out = {.max = CELL_MAX};
 
-	buf_init(&out, CELL_MAX);
 	(table->is_fitted ? line_cut : terminal_append_cut)(&out, text, width_max);
-	cell = arena_str(table->mem, buf_str(&out));
-	buf_fini(&out);
-	return cell;
+	return arena_str(table->mem, buf_str(&out));
 }
 
 bool table_begin(struct table *table, const struct table_column *columns, size_t column_count,

@@ -70,11 +70,10 @@ void import_name(struct import *import, struct import_write *write)
 static void write_summary(struct import *import, const struct import_write *write)
 {
 	const struct node *text = import_get(import, write->node, "summary");
-	struct buf plain;
+	[[gnu::cleanup(buf_fini)]] struct buf plain = {.max = 2 * IMPORT_TEXT_MAX};
 
 	if (!text || text->kind != NODE_SCALAR || str_trim(text->text).len == 0)
 		return;
-	buf_init(&plain, 2 * IMPORT_TEXT_MAX);
 	import_plain(&plain, text->text, IMPORT_TEXT_MAX);
 	for (size_t i = 0; i < plain.len; i++) {
 		if (plain.at[i] == '{' || plain.at[i] == '}')
@@ -83,7 +82,6 @@ static void write_summary(struct import *import, const struct import_write *writ
 	buf_append_str(import->out, STR("    summary: "));
 	import_quoted(import->out, buf_str(&plain), 2 * IMPORT_TEXT_MAX);
 	buf_append_byte(import->out, '\n');
-	buf_fini(&plain);
 }
 
 void import_action(struct import *import, const struct import_write *write)

@@ -155,16 +155,14 @@ static int read_json(const struct conversion *json, struct node **out_root,
 						  .exponent = NUMBER_DIGITS_MAX,
 						  .values = 5000000};
 	struct json_value *value;
-	struct arena scratch;
+	[[gnu::cleanup(arena_fini)]] struct arena scratch = {.ceiling = MEMORY_MAX};
 	int r;
 
-	arena_init(&scratch, MEMORY_MAX);
 	r = json_read(json->text, &limits, &scratch, &value, out_error);
 	if (r == 0) {
 		*out_root = convert(json, value);
 		r = *out_root ? 0 : fail(FAIL_MEMORY);
 	}
-	arena_fini(&scratch);
 	return r;
 }
 

@@ -20,14 +20,13 @@ void import_log(const struct import *import, const char *label, const struct imp
 {
 	char message[MESSAGE_MAX];
 	va_list arguments;
-	struct buf line;
+	[[gnu::cleanup(buf_fini)]] struct buf line = {.max = 2 * IMPORT_ROUTE_MAX};
 
 	if (!import->options.log)
 		return;
 	va_start(arguments, format);
 	vsnprintf(message, sizeof(message), format, arguments);
 	va_end(arguments);
-	buf_init(&line, 2 * IMPORT_ROUTE_MAX);
 	if (write) {
 		buf_printf(&line, "%.*s ", STR_ARG(write->method));
 		import_plain(&line, write->path->text, IMPORT_ROUTE_MAX);
@@ -35,7 +34,6 @@ void import_log(const struct import *import, const char *label, const struct imp
 	}
 	import_plain(&line, str_from(message), MESSAGE_MAX - 8);
 	fprintf(import->options.log, "%s: %.*s\n", label, STR_ARG(buf_str(&line)));
-	buf_fini(&line);
 }
 
 static int refuse(const struct import *import, const char *what, const char *mend)
@@ -148,19 +146,17 @@ static void write_introduction(const struct import *import, struct buf *out)
 void import_warn_of_route(const struct import *import, const struct import_write *write)
 {
 	struct str path = write->path->text;
-	struct buf url;
+	[[gnu::cleanup(buf_fini)]] struct buf url = {.max = IMPORT_ROUTE_MAX};
 
 	if (memmem(path.at, path.len, "{+", 2) || memmem(path.at, path.len, "+}", 2) ||
 	    memmem(path.at, path.len, "**", 2) || memmem(path.at, path.len, "{*", 2))
 		import_log(import, "warning", write,
 			   "a parameter matches one segment only; add a route for each depth");
-	buf_init(&url, IMPORT_ROUTE_MAX);
 	import_server_url(import, write, &url);
 	if (!str_equal(buf_str(&url), buf_str(&import->server)))
 		import_log(import, "warning", write,
 			   "its server is `%.*s`; set the action's upstream",
 			   STR_ARG(buf_str(&url)));
-	buf_fini(&url);
 }
 
 static int write_document(struct import *import, struct buf *out)

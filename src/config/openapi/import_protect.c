@@ -37,11 +37,10 @@ static enum match match_of(const struct import *import, const struct import_rule
 {
 	const char *pattern = rule->named.pattern;
 	enum match match = MATCH_NONE;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = SETTINGS_FILE_MAX};
 
 	if (!write->is_selected || write->error)
 		return MATCH_NONE;
-	arena_init(&mem, SETTINGS_FILE_MAX);
 	for (int has_base = 0; has_base <= 1 && match != MATCH_SHAPE; has_base++) {
 		struct str base = has_base ? import->server_path : STR("");
 		struct str rest = str_from_index(write->route.pattern, import->base_path.len);
@@ -59,7 +58,6 @@ static enum match match_of(const struct import *import, const struct import_rule
 					? MATCH_SHAPE
 					: MATCH_GLOB;
 	}
-	arena_fini(&mem);
 	return match;
 }
 

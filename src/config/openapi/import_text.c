@@ -48,13 +48,11 @@ void import_plain(struct buf *out, struct str text, size_t max)
 void import_quoted(struct buf *out, struct str text, size_t max)
 {
 	struct json_writer json;
-	struct buf plain;
+	[[gnu::cleanup(buf_fini)]] struct buf plain = {.max = max + 16};
 
-	buf_init(&plain, max + 16);
 	import_plain(&plain, text, max);
 	json_writer_init(&json, out);
 	json_string(&json, plain.len > 0 ? buf_str(&plain) : STR("-"));
-	buf_fini(&plain);
 }
 
 /* A text in quotes exactly as it is: names and values, in which every byte counts. */
@@ -82,9 +80,8 @@ static void write_exact(struct buf *out, struct str text)
 /* Escapes ${, so that a document cannot make the configuration read the environment. */
 void import_literal(struct buf *out, struct str text)
 {
-	struct buf escaped;
+	[[gnu::cleanup(buf_fini)]] struct buf escaped = {.max = 2 * text.len + 1};
 
-	buf_init(&escaped, 2 * text.len + 1);
 	for (size_t i = 0; i < text.len; i++) {
 		if (str_starts_with(str_from_index(text, i), STR("${")))
 			buf_append_byte(&escaped, '$');
@@ -92,5 +89,4 @@ void import_literal(struct buf *out, struct str text)
 	}
 	write_exact(out, buf_str(&escaped));
 	out->is_spoiled = out->is_spoiled || escaped.is_spoiled;
-	buf_fini(&escaped);
 }

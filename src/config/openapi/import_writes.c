@@ -174,10 +174,9 @@ static int check_filter(const struct import *import, bool is_tag, const char *fi
 
 static int read_route(struct import *import, struct import_write *write)
 {
-	struct buf text;
+	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = IMPORT_ROUTE_MAX};
 	int r = 0;
 
-	buf_init(&text, IMPORT_ROUTE_MAX);
 	import_route(import->base_path, &text);
 	if (!str_starts_with(write->path->text, STR("/")))
 		write->error = "the path does not start with a slash";
@@ -186,7 +185,6 @@ static int read_route(struct import *import, struct import_write *write)
 		write->error = "the path is too long";
 	if (!write->error)
 		r = route_read(buf_str(&text), &import->files->mem, &write->route, &write->error);
-	buf_fini(&text);
 	return r == ROUTE_WRONG ? 0 : r;
 }
 

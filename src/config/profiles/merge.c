@@ -103,12 +103,11 @@ static int read_own_file(const struct merge *merge, const struct node *name, str
 {
 	struct str file = surroundings_path(merge->surroundings, name->text, merge->mem);
 	char shown[QUOTE_SIZE];
-	struct buf text;
+	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = SETTINGS_FILE_MAX + 1};
 	int r = SETTINGS_WRONG;
 
 	if (!file.at)
 		return fail(FAIL_MEMORY);
-	buf_init(&text, SETTINGS_FILE_MAX + 1);
 	if (merge->may_read_files) {
 		named_files_add(merge->surroundings, file);
 		r = file_read(file.at, &text, merge->report);
@@ -124,7 +123,6 @@ static int read_own_file(const struct merge *merge, const struct node *name, str
 			   "the profile `%s` cannot be loaded", quote(shown, file));
 		r = SETTINGS_WRONG;
 	}
-	buf_fini(&text);
 	return r;
 }
 

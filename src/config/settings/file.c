@@ -64,19 +64,15 @@ static int load_file(struct source source, struct settings **out_settings,
 		     struct settings_report *report)
 {
 	const char *file = source.name;
-	struct arena tree;
-	struct buf text;
+	[[gnu::cleanup(arena_fini)]] struct arena tree = {.ceiling = TREE_MEMORY_MAX};
+	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = SETTINGS_FILE_MAX + 1};
 	int r = 0;
 
-	buf_init(&text, SETTINGS_FILE_MAX + 1);
-	arena_init(&tree, TREE_MEMORY_MAX);
 	if (file)
 		r = file_read(file, &text, report);
 	source.text = file ? buf_str(&text) : built_in_file(source.overrides);
 	if (r == 0)
 		r = load_tree(&source, &tree, report, out_settings);
-	arena_fini(&tree);
-	buf_fini(&text);
 	return r;
 }
 
@@ -106,14 +102,10 @@ int settings_parse(struct str text, const char *name, const struct settings_over
 		   struct settings **out_settings, struct settings_report *report)
 {
 	struct source source = {.text = text, .name = name, .overrides = overrides};
-	struct arena tree;
-	int r;
+	[[gnu::cleanup(arena_fini)]] struct arena tree = {.ceiling = TREE_MEMORY_MAX};
 
 	require(name);
-	arena_init(&tree, TREE_MEMORY_MAX);
-	r = load_tree(&source, &tree, report, out_settings);
-	arena_fini(&tree);
-	return r;
+	return load_tree(&source, &tree, report, out_settings);
 }
 
 static int report_unreadable(struct settings_report *report, const char *file, int error_number)
@@ -465,14 +457,12 @@ static struct node *default_node(struct arena *mem, const char *text)
 static int read_default(struct reading *reading, const struct setting *setting, void *base)
 {
 	struct node *node;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = TREE_MEMORY_MAX};
 	int r;
 
-	arena_init(&mem, TREE_MEMORY_MAX);
 	node = default_node(&mem, setting->default_value);
 	r = node ? value_read(reading, setting, base, node) : fail(FAIL_MEMORY);
 	require(!node || !node->is_refused);
-	arena_fini(&mem);
 	return r;
 }
 

@@ -262,17 +262,15 @@ int pattern_compile(struct str text, struct matcher *out_matcher,
 		    char out_detail[PATTERN_DETAIL_MAX])
 {
 	const char *error;
-	struct buf out;
+	[[gnu::cleanup(buf_fini)]] struct buf out = {.max = MATCHER_TEXT_MAX};
 	int r = PATTERN_WRONG;
 
-	buf_init(&out, MATCHER_TEXT_MAX);
 	error = rewrite(text, &out);
 	if (error)
 		snprintf(out_detail, PATTERN_DETAIL_MAX, "%s", error);
 	else
 		r = out.is_spoiled ? fail(FAIL_MEMORY)
 				   : matcher_init(out_matcher, buf_str(&out), out_detail);
-	buf_fini(&out);
 	return r;
 }
 

@@ -113,14 +113,12 @@ static struct node *read_with(const char *file, const char *name, struct arena *
 	struct str first = str_of(name, strcspn(name, "."));
 	struct settings_report unused;
 	struct node *root = NULL, *setting = NULL;
-	struct buf text;
+	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = SETTINGS_FILE_MAX + 1};
 
 	settings_report_init(&unused);
-	buf_init(&text, SETTINGS_FILE_MAX + 1);
 	if (file_read(file, &text, &unused) == 0 && str_contains(buf_str(&text), first) &&
 	    yaml_read(buf_str(&text), file, mem, &unused, &root) == 0)
 		setting = node_at(root, name);
-	buf_fini(&text);
 	settings_report_fini(&unused);
 	return setting ? root : NULL;
 }
@@ -134,26 +132,18 @@ static struct node *read_version_2(const char *file, struct arena *mem)
 
 bool file_has_setting(const char *file, const char *name)
 {
-	struct arena mem;
-	bool has_it;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = SETTINGS_MEMORY_MAX};
 
-	arena_init(&mem, SETTINGS_MEMORY_MAX);
-	has_it = read_with(file, name, &mem) != NULL;
-	arena_fini(&mem);
-	return has_it;
+	return read_with(file, name, &mem) != NULL;
 }
 
 bool file_is_version_2(const char *file, const char *server)
 {
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = SETTINGS_MEMORY_MAX};
 	struct node *root;
-	bool is_so;
 
-	arena_init(&mem, SETTINGS_MEMORY_MAX);
 	root = read_version_2(file, &mem);
-	is_so = root && (!server || node_key(node_at(root, "mcp_servers"), str_from(server)));
-	arena_fini(&mem);
-	return is_so;
+	return root && (!server || node_key(node_at(root, "mcp_servers"), str_from(server)));
 }
 
 bool file_version_2_data(const char *file, char *out, size_t size)
@@ -161,16 +151,14 @@ bool file_version_2_data(const char *file, char *out, size_t size)
 	const struct str variable = STR("${HOME}");
 	const char *home = getenv("HOME");
 	struct node *root, *data;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = SETTINGS_MEMORY_MAX};
 	int len = 0;
 
-	arena_init(&mem, SETTINGS_MEMORY_MAX);
 	root = read_version_2(file, &mem);
 	data = root ? node_at(root, "data") : NULL;
 	if (data && home && str_starts_with(data->text, variable))
 		len = snprintf(out, size, "%s%.*s", home, STR_ARG(str_after(data->text, variable)));
 	else if (data && data->text.len)
 		len = snprintf(out, size, "%.*s", STR_ARG(data->text));
-	arena_fini(&mem);
 	return len > 0 && (size_t)len < size;
 }

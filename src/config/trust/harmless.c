@@ -56,17 +56,15 @@ static bool redirects(const struct node *upstream)
 	const struct node *text = node_at(upstream, "url"), *hosts = node_at(upstream, "hosts");
 	struct value_refusal unused;
 	struct settings_url url;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = URL_MEMORY};
 	bool is_so;
 
-	arena_init(&mem, URL_MEMORY);
 	is_so = !text || value_url(text->text, &mem, &url, &unused) != 0 ||
 		(!url.is_tls && url.port == HTTPS_PORT);
 	/* A name without a port also covers 443. */
 	for (const struct node *it = hosts ? hosts->first : NULL; it && !is_so; it = it->next)
 		is_so = !str_equal(it->text, url.authority) || url.base_path.len ||
 			(!url.is_tls && url.port == HTTP_PORT);
-	arena_fini(&mem);
 	return is_so;
 }
 

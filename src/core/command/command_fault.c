@@ -168,9 +168,8 @@ static void show(struct str text, char quote, char out[SHOWN_SIZE])
 {
 	const char quotes[] = {quote, '\0'};
 	size_t taken = 0;
-	struct buf shown;
+	[[gnu::cleanup(buf_fini)]] struct buf shown = {.max = SHOWN_SIZE};
 
-	buf_init(&shown, SHOWN_SIZE);
 	for (size_t count = 0; taken < text.len && count < SHOWN_CHARACTERS; count++) {
 		size_t before = shown.len, len = 1;
 
@@ -187,7 +186,6 @@ static void show(struct str text, char quote, char out[SHOWN_SIZE])
 	}
 	snprintf(out, SHOWN_SIZE, "%s%.*s%s%s", quotes, (int)shown.len, shown.len ? shown.at : "",
 		 taken < text.len ? "..." : "", quotes);
-	buf_fini(&shown);
 }
 
 void fault_show_text(struct str text, char out[SHOWN_SIZE])
@@ -198,14 +196,12 @@ void fault_show_text(struct str text, char out[SHOWN_SIZE])
 void fault_show_number(const struct json_number *number, char out[SHOWN_SIZE])
 {
 	const struct json_value value = {.type = JSON_NUMBER, .number = *number};
-	struct buf text;
+	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = 512};
 
-	buf_init(&text, 512);
 	if (json_canonical(&value, NULL, &text) == 0)
 		show(buf_str(&text), '\0', out);
 	else
 		snprintf(out, SHOWN_SIZE, "a number");
-	buf_fini(&text);
 }
 
 void fault_show(const struct json_value *value, char out[SHOWN_SIZE])

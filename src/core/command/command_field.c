@@ -442,18 +442,15 @@ static int read_timestamp(struct reading *reading, const struct spot *spot,
 static int equal_texts(struct reading *reading, const struct json_value *a,
 		       const struct json_value *b, bool *out_is_equal)
 {
-	struct buf text_a, text_b;
+	[[gnu::cleanup(buf_fini)]] struct buf text_a = {.max = SIZE_MAX / 4};
+	[[gnu::cleanup(buf_fini)]] struct buf text_b = {.max = SIZE_MAX / 4};
 	int r;
 
-	buf_init(&text_a, SIZE_MAX / 4);
-	buf_init(&text_b, SIZE_MAX / 4);
 	r = json_canonical(a, reading->mem, &text_a);
 	if (r == 0)
 		r = json_canonical(b, reading->mem, &text_b);
 	if (r == 0)
 		*out_is_equal = str_equal(buf_str(&text_a), buf_str(&text_b));
-	buf_fini(&text_a);
-	buf_fini(&text_b);
 	return r ? FAIL_MEMORY : 0;
 }
 

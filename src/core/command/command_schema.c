@@ -55,16 +55,14 @@ static void write_size(struct json_writer *json, const char *name, bool is_set, 
 /* A whole tree as one value; `name` is NULL for an item of an array. */
 static void write_value(struct json_writer *json, const char *name, const struct json_value *value)
 {
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = SCHEMA_MEMORY_MAX};
 
 	if (name)
 		json_name(json, name);
 	if (json->needs_comma)
 		(void)buf_append_byte(json->out, ',');
-	arena_init(&mem, SCHEMA_MEMORY_MAX);
 	if (json_canonical(value, &mem, json->out) != 0)
 		json->out->is_spoiled = true;
-	arena_fini(&mem);
 	json->needs_comma = true;
 }
 
@@ -398,9 +396,8 @@ static void add_money(struct buf *text, const struct action_field *field)
 
 static void write_description(struct json_writer *json, const struct action_field *field)
 {
-	struct buf text;
+	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = SCHEMA_MEMORY_MAX};
 
-	buf_init(&text, SCHEMA_MEMORY_MAX);
 	(void)buf_append_str(&text, field->text);
 	if (field->type == FIELD_MONEY)
 		add_money(&text, field);
@@ -413,5 +410,4 @@ static void write_description(struct json_writer *json, const struct action_fiel
 	if (text.is_spoiled)
 		json->out->is_spoiled = true;
 	write_text(json, "description", buf_str(&text));
-	buf_fini(&text);
 }

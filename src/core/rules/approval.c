@@ -265,10 +265,9 @@ static void add_comma(struct json_writer *json)
 /* As a string, or as the name of a member. 0, FAIL_MEMORY. */
 static int write_visible(struct json_writer *json, struct str text, bool is_name)
 {
-	struct buf visible;
+	[[gnu::cleanup(buf_fini)]] struct buf visible = {.max = SHOWN_MAX};
 	int r = 0;
 
-	buf_init(&visible, SHOWN_MAX);
 	approval_visible(text, &visible);
 	if (visible.is_spoiled)
 		r = FAIL_MEMORY;
@@ -276,7 +275,6 @@ static int write_visible(struct json_writer *json, struct str text, bool is_name
 		json_name_str(json, buf_str(&visible));
 	else
 		json_string(json, buf_str(&visible));
-	buf_fini(&visible);
 	return r;
 }
 
@@ -365,17 +363,15 @@ static void add_quoted(struct buf *out, struct str text)
 /* Masks before it cuts, so that a cut cannot expose the start of a secret. */
 static void add_string(const struct looking *looking, struct str text, struct buf *out)
 {
-	struct buf masked;
+	[[gnu::cleanup(buf_fini)]] struct buf masked = {.max = SHOWN_MAX};
 
 	if (!looking->masks) {
 		add_quoted(out, text);
 		return;
 	}
-	buf_init(&masked, SHOWN_MAX);
 	mask_value(text, (size_t)2 * APPROVAL_VALUE_MAX, &masked);
 	add_quoted(out, buf_str(&masked));
 	out->is_spoiled |= masked.is_spoiled;
-	buf_fini(&masked);
 }
 
 void approval_money(struct buf *out, const struct action_field *field,
@@ -446,13 +442,12 @@ static int write_summary(const struct looking *looking, struct str *out_summary)
 	const struct rule_approval *rule = &looking->action->approval;
 	struct str rest = rule->summary.len ? rule->summary : looking->action->summary;
 	struct str literal, name, shown;
-	struct buf out;
+	[[gnu::cleanup(buf_fini)]] struct buf out = {.max = SHOWN_MAX};
 	bool is_cut;
 	int r = 0;
 
 	if (!rest.len)
 		rest = looking->action->name;
-	buf_init(&out, SHOWN_MAX);
 	while (r == 0 && template_next(&rest, &literal, &name)) {
 		(void)buf_append_str(&out, literal);
 		if (name.len)
@@ -464,7 +459,6 @@ static int write_summary(const struct looking *looking, struct str *out_summary)
 			arena_printf(looking->mem, "%.*s%s", STR_ARG(shown), is_cut ? "…" : "");
 	if (out.is_spoiled || (r == 0 && !out_summary->at))
 		r = FAIL_MEMORY;
-	buf_fini(&out);
 	return r;
 }
 

@@ -453,12 +453,10 @@ static struct str decoded_body(struct edit *edit, struct str coding, struct str 
 {
 	struct fingerprint_error unused;
 	struct str text = str_of(NULL, 0);
-	struct buf room;
+	[[gnu::cleanup(buf_fini)]] struct buf room = {.max = 0};
 
-	buf_init(&room, 0);
 	if (coding_decode(coding, body, MARKER_BODY_MAX, &room, &body, &unused) == 0)
 		text = arena_str(edit->mem, body);
-	buf_fini(&room);
 	return text.at ? text : give_up(edit, "its body is too large or cannot be decoded");
 }
 

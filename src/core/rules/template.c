@@ -351,12 +351,10 @@ static int fill(struct filling *filling, struct str text)
 int template_set_key(struct str key, struct arena *mem, struct str *text)
 {
 	struct str rest = *text, literal, name;
-	struct buf out;
-	int r;
+	[[gnu::cleanup(buf_fini)]] struct buf out = {.max = FINISHED_MAX};
 
 	if (!key.len || !template_has(rest, STR(TEMPLATE_DOWNSTREAM_KEY)))
 		return 0;
-	buf_init(&out, FINISHED_MAX);
 	while (template_next(&rest, &literal, &name)) {
 		(void)buf_append_str(&out, literal);
 		if (str_equal(name, STR(TEMPLATE_DOWNSTREAM_KEY)))
@@ -364,9 +362,7 @@ int template_set_key(struct str key, struct arena *mem, struct str *text)
 		else if (name.len)
 			(void)buf_printf(&out, "{%.*s}", STR_ARG(name));
 	}
-	r = keep(&out, mem, text);
-	buf_fini(&out);
-	return r;
+	return keep(&out, mem, text);
 }
 
 static void finish_name(struct buf *out, struct str name, const struct operation_id *id)
@@ -390,16 +386,12 @@ int template_finish(struct str text, const struct operation_id *id, struct arena
 		    struct str *out_target)
 {
 	struct str literal, name;
-	struct buf out;
-	int r;
+	[[gnu::cleanup(buf_fini)]] struct buf out = {.max = FINISHED_MAX};
 
-	buf_init(&out, FINISHED_MAX);
 	while (template_next(&text, &literal, &name)) {
 		(void)buf_append_str(&out, literal);
 		if (name.len)
 			finish_name(&out, name, id);
 	}
-	r = keep(&out, mem, out_target);
-	buf_fini(&out);
-	return r;
+	return keep(&out, mem, out_target);
 }

@@ -93,13 +93,9 @@ int count_look(const struct scenario *scenario, const struct scenario_effects *e
 static int look_again(const struct scenario *scenario, const struct scenario_effects *effects,
 		      const struct names *names, int64_t *out_count, char why[COUNT_WHY_MAX])
 {
-	struct arena mem;
-	int r;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = SCENARIO_MEMORY_MAX * 4};
 
-	arena_init(&mem, SCENARIO_MEMORY_MAX * 4);
-	r = count_look(scenario, effects, names, &mem, out_count, why);
-	arena_fini(&mem);
-	return r;
+	return count_look(scenario, effects, names, &mem, out_count, why);
 }
 
 int count_settle(const struct scenario *scenario, const struct scenario_effects *effects,

@@ -196,11 +196,10 @@ struct str recovered_compare(const struct trace *trace, struct arena *mem, bool 
 	const struct trace_event *probe = recovered_last_probe(trace);
 	const struct trace_event *write = &trace->events[trace->fault_event];
 	struct comparison it = {0};
-	struct arena scratch;
+	[[gnu::cleanup(arena_fini)]] struct arena scratch = {.ceiling = TRACE_PARSE_MEMORY};
 
 	if (!probe || probe->finding != PROBE_FOUND || write->is_refused)
 		return STR("");
-	arena_init(&scratch, TRACE_PARSE_MEMORY);
 	buf_init(&it.out, TEXT_MAX);
 	buf_init(&it.pointer, TEXT_MAX);
 	it.mem = &scratch;
@@ -216,6 +215,5 @@ struct str recovered_compare(const struct trace *trace, struct arena *mem, bool 
 		buf_printf(&it.out, " and %zu more", it.missing - NAMED_MAX);
 	*out_is_false = it.wrong > 0;
 	buf_fini(&it.pointer);
-	arena_fini(&scratch);
 	return text_take(&it.out, mem);
 }

@@ -157,14 +157,12 @@ static bool has_field(const struct traced_request *const *requests, size_t count
 
 	for (size_t i = 0; i < count && !has; i++) {
 		struct payload payload;
-		struct arena mem;
+		[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = TRACE_PARSE_MEMORY};
 		struct str unused;
 
-		arena_init(&mem, TRACE_PARSE_MEMORY);
 		payload = shape_payload(requests[i], &mem);
 		has = json_member(payload.json, name) ||
 		      payload_field(&payload, payload_pointer(name, &mem), &mem, &unused) == 0;
-		arena_fini(&mem);
 	}
 	return has;
 }
@@ -252,10 +250,9 @@ struct str shape_fields(const struct traced_request *request, struct arena *mem)
 {
 	struct traced_request own = *request;
 	struct payload payload;
-	struct arena scratch;
+	[[gnu::cleanup(arena_fini)]] struct arena scratch = {.ceiling = TRACE_PARSE_MEMORY};
 	struct buf out;
 
-	arena_init(&scratch, TRACE_PARSE_MEMORY);
 	buf_init(&out, TEXT_MAX);
 	if (request->client_body.len)
 		own.payload.body = request->client_body;
@@ -268,6 +265,5 @@ struct str shape_fields(const struct traced_request *request, struct arena *mem)
 	if (payload.is_form && !payload.json)
 		add_pairs(payload.body, &scratch, &out);
 	add_pairs(payload.query, &scratch, &out);
-	arena_fini(&scratch);
 	return text_take(&out, mem);
 }

@@ -43,16 +43,14 @@ static bool is_pending(struct drill_tap *tap, const struct watched_operation *wa
 	const struct trace *trace = tap->trace;
 	int64_t settle_ms = tap->hooks.never_left(&tap->hooks, &watched->id) ? TAP_SETTLE_MS
 									     : watched->settle_ms;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = TRACE_PARSE_MEMORY};
 
 	if (env_monotonic_ms(&env_machine) >
 	    watched->since_ms + settle_ms +
 		    (watched->may_be_resent ? RESEND_WAIT_MS : AFTER_SETTLE_MS))
 		return false;
-	arena_init(&mem, TRACE_PARSE_MEMORY);
 	find.mem = &mem;
 	gate_ask_now(tap->gate->store, &find);
-	arena_fini(&mem);
 	/* A local server has ended with its client, so the first probe needs the next start. */
 	if (operation->state == STATE_UNKNOWN && !operation->tries && trace->has_fired &&
 	    trace->fault == FAULT_ERROR_AFTER && trace->events[trace->fault_event].request.is_local)
@@ -108,9 +106,8 @@ static void note_withheld(struct trace *trace, const struct request *request, en
 	bool waits = request->step != STEP_ANSWER && problem == PROBLEM_OUTCOME_UNKNOWN;
 	struct traced_request described;
 	struct trace_event *event;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = TRACE_PARSE_MEMORY};
 
-	arena_init(&mem, TRACE_PARSE_MEMORY);
 	described = describe_withheld(request, &mem);
 	event = trace_note(trace, DRILL_WIRE_TO_CLIENT,
 			   waits ? "the gateway holds %.*s as %s"
@@ -129,7 +126,6 @@ static void note_withheld(struct trace *trace, const struct request *request, en
 		event->remedy_len = request->result.problem.remedy_len;
 		event->kind = TRACE_WITHHELD;
 	}
-	arena_fini(&mem);
 }
 
 /*

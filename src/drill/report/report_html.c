@@ -177,9 +177,8 @@ static void put_time_line(const struct drill_case_result *result, bool has_gatew
 static void put_case(const struct drill_case_result *result, bool has_gateway, struct buf *out)
 {
 	bool is_open = result->verdict == DRILL_FAIL || result->verdict == DRILL_ERROR;
-	struct buf effects;
+	[[gnu::cleanup(buf_fini)]] struct buf effects = {.max = 256};
 
-	buf_init(&effects, 256);
 	report_effects(result, &effects);
 	buf_printf(out, "<details%s><summary>", is_open ? " open" : "");
 	put_verdict(result->verdict, out);
@@ -196,7 +195,6 @@ static void put_case(const struct drill_case_result *result, bool has_gateway, s
 	}
 	put_time_line(result, has_gateway, out);
 	buf_append_str(out, STR("</div></details>\n"));
-	buf_fini(&effects);
 }
 
 static void put_scenario(const struct drill_scenario_result *scenario, bool has_gateway,

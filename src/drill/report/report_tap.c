@@ -31,21 +31,19 @@ static void put_description(struct buf *out, struct str text)
 static void put_member(struct buf *out, const char *name, struct str text)
 {
 	struct json_writer json;
-	struct buf value;
+	[[gnu::cleanup(buf_fini)]] struct buf value = {.max = REPORT_TEXT_MAX};
 
 	buf_printf(out, "      %s: ", name);
-	buf_init(&value, REPORT_TEXT_MAX);
 	json_writer_init(&json, &value);
 	json_string(&json, str_cut(text, REPORT_TEXT_MAX / JSON_GROWTH));
 	terminal_append_json(out, buf_str(&value));
 	buf_append_byte(out, '\n');
-	buf_fini(&value);
 }
 
 static void put_case(const struct drill_case_result *result, size_t number, struct buf *out)
 {
 	bool is_ok = result->verdict == DRILL_PASS || result->verdict == DRILL_NOT_APPLICABLE;
-	struct buf effects;
+	[[gnu::cleanup(buf_fini)]] struct buf effects = {.max = 256};
 
 	buf_printf(out, "    %s %zu - %s", is_ok ? "ok" : "not ok", number, result->name);
 	if (result->verdict == DRILL_NOT_APPLICABLE) {
@@ -55,7 +53,6 @@ static void put_case(const struct drill_case_result *result, size_t number, stru
 	buf_append_byte(out, '\n');
 	if (result->verdict == DRILL_NOT_APPLICABLE)
 		return;
-	buf_init(&effects, 256);
 	report_effects(result, &effects);
 	buf_append_str(out, STR("      ---\n"));
 	put_member(out, "verdict", str_from(drill_verdict_text(result->verdict)));
@@ -67,7 +64,6 @@ static void put_case(const struct drill_case_result *result, size_t number, stru
 	if (!is_ok)
 		put_member(out, "matters", str_from(result->why));
 	buf_printf(out, "      duration_ms: %.3f\n      ...\n", (double)result->duration_us / 1000);
-	buf_fini(&effects);
 }
 
 void report_tap(const struct drill_report *report, struct buf *out)

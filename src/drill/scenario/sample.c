@@ -35,9 +35,8 @@ int sample_make(const struct action *action, struct arena *mem, struct sample *o
 {
 	struct making making = {.action = action, .mem = mem, .why = why};
 	struct sample sample = {0};
-	struct buf body;
+	[[gnu::cleanup(buf_fini)]] struct buf body = {.max = BODY_MAX};
 
-	buf_init(&body, BODY_MAX);
 	json_writer_init(&making.writer, &body);
 	write_object(&making, action->fields, action->field_count, 0);
 	sample.body = arena_str(mem, buf_str(&body));
@@ -45,7 +44,6 @@ int sample_make(const struct action *action, struct arena *mem, struct sample *o
 		making.result = make_path(&making, &sample.path);
 	if (making.result == 0 && (body.is_spoiled || !sample.body.at))
 		making.result = fail(FAIL_MEMORY);
-	buf_fini(&body);
 	if (making.result != 0)
 		return making.result;
 	sample.marker = making.has_marker ? MARKER : STR("");
@@ -113,9 +111,8 @@ static bool contains(struct str text, struct str part)
 static void write_string(struct making *making, const struct action_field *field)
 {
 	const uint64_t seed = UINT64_C(0x2545f4914f6cdd1d);
-	struct buf text;
+	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = TEXT_MAX};
 
-	buf_init(&text, TEXT_MAX);
 	write_marker(field, &text);
 	if (is_fit(field, buf_str(&text)) ||
 	    (field->pattern && find_by_pattern(field, seed, &text))) {
@@ -124,7 +121,6 @@ static void write_string(struct making *making, const struct action_field *field
 	} else {
 		refuse(making, field, "text");
 	}
-	buf_fini(&text);
 }
 
 /* `wanted`, or the nearest that the field allows. */
@@ -200,9 +196,8 @@ static void write_value(struct making *making, const struct action_field *field,
 static int make_path(struct making *making, struct str *out_path)
 {
 	const struct route *route = &making->action->route;
-	struct buf path;
+	[[gnu::cleanup(buf_fini)]] struct buf path = {.max = TEXT_MAX};
 
-	buf_init(&path, TEXT_MAX);
 	for (size_t i = 0; i < route->count; i++) {
 		const struct route_segment *segment = &route->segments[i];
 
@@ -217,6 +212,5 @@ static int make_path(struct making *making, struct str *out_path)
 	if (route->has_slash || !route->count)
 		buf_append_byte(&path, '/');
 	*out_path = arena_str(making->mem, buf_str(&path));
-	buf_fini(&path);
 	return out_path->at ? 0 : fail(FAIL_MEMORY);
 }

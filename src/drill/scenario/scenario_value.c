@@ -108,16 +108,14 @@ static void write_json(const struct node *node, struct scenario_reading *reading
 static int json_of(struct scenario_reading *reading, const struct node *node, struct str *out)
 {
 	struct json_writer writer;
-	struct buf text;
+	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = BODY_MAX};
 
-	buf_init(&text, BODY_MAX);
 	json_writer_init(&writer, &text);
 	write_json(node, reading, &writer);
 	if (text.is_spoiled)
 		report_add(reading->report, node->place, "keep it under 512 KiB, including aliases",
 			   "the value is too large");
 	*out = text.is_spoiled ? STR("null") : arena_str(reading->mem, buf_str(&text));
-	buf_fini(&text);
 	return out->at ? 0 : fail(FAIL_MEMORY);
 }
 

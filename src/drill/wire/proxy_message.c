@@ -91,18 +91,16 @@ static void close_after(struct buf *out, struct str message)
 
 bool proxy_read_request(struct proxy_wire *client, struct buf *out)
 {
-	struct buf bytes;
+	[[gnu::cleanup(buf_fini)]] struct buf bytes = {.max = PROXY_MESSAGE_MAX};
 	size_t body = 0;
 	struct http_body framing;
 	bool is_fine;
 
-	buf_init(&bytes, PROXY_MESSAGE_MAX);
 	is_fine = read_head(client, &bytes, &body);
 	if (is_fine && read_framing(str_of(bytes.at, body), &framing))
 		is_fine = read_body(client, &bytes, body, &framing) == HTTP_BODY_END;
 	if (is_fine)
 		close_after(out, buf_str(&bytes));
-	buf_fini(&bytes);
 	return is_fine && !out->is_spoiled;
 }
 

@@ -132,13 +132,12 @@ static void complete_handshake(struct drill_session *session, struct editor *edi
 bool drill_session_open(struct drill_session *session, char why[SHELL_WHY_MAX])
 {
 	struct target_answer response;
-	struct editor editor;
+	[[gnu::cleanup(editor_fini)]] struct editor editor = EDITOR_EMPTY;
 	struct str reason;
 	bool is_open;
 
 	if (!scenario_is_mcp(session->scenario))
 		return true;
-	editor_init(&editor);
 	buf_init(&session->headers, TARGET_HEAD_MAX);
 	response = ask(session, &editor, "initialize", initialize_params);
 	is_open = response.status == 200;
@@ -153,7 +152,6 @@ bool drill_session_open(struct drill_session *session, char why[SHELL_WHY_MAX])
 		reason = arena_printf(&editor.mem, "status %d", response.status);
 	if (!is_open)
 		snprintf(why, SHELL_WHY_MAX, "the MCP handshake failed: %.*s", STR_ARG(reason));
-	editor_fini(&editor);
 	return is_open;
 }
 
@@ -161,15 +159,13 @@ static void delete_session(const struct drill_session *session)
 {
 	struct target_request request;
 	struct target_answer ignored;
-	struct editor editor;
+	[[gnu::cleanup(editor_fini)]] struct editor editor = EDITOR_EMPTY;
 
-	editor_init(&editor);
 	request = endpoint(session->scenario, &editor);
 	request.method = STR("DELETE");
 	request.headers = http_headers(session, &editor, &request);
 	if (!editor.has_failed)
 		target_ask(&request, &editor.mem, &ignored);
-	editor_fini(&editor);
 }
 
 void drill_session_close(struct drill_session *session)
@@ -189,22 +185,18 @@ int drill_call_begin(struct drill_session *session, const struct target_request 
 {
 	struct str params = str_from(session->is_modern ? modern_params : "{}");
 	struct target_request message = *request;
-	struct editor editor;
-	int r;
+	[[gnu::cleanup(editor_fini)]] struct editor editor = EDITOR_EMPTY;
 
 	*out_call = (struct drill_call){0};
 	if (!scenario_is_mcp(session->scenario))
 		return target_begin(request, &out_call->http);
-	editor_init(&editor);
 	params = span_put(&editor, params, SPAN_PATH("name"),
 			  span_quote(&editor, session->scenario->mcp.tool));
 	if (key.at)
 		params = span_put(&editor, params, SPAN_PATH("_meta", "io.counterfoil/token"),
 				  span_quote(&editor, key));
 	message.body = span_put(&editor, params, SPAN_PATH("arguments"), request->body);
-	r = send_message(session, &editor, "tools/call", message, out_call);
-	editor_fini(&editor);
-	return r;
+	return send_message(session, &editor, "tools/call", message, out_call);
 }
 
 bool drill_call_wait_sent(const struct drill_call *call, int64_t timeout_ms)
@@ -224,19 +216,17 @@ int drill_call_finish(struct drill_session *session, const struct drill_call *ca
 {
 	struct str *texts[] = {&out_response->headers, &out_response->body, &out_response->why,
 			       &out_response->label};
-	struct editor editor;
+	[[gnu::cleanup(editor_fini)]] struct editor editor = EDITOR_EMPTY;
 	bool is_ok;
 
 	if (!scenario_is_mcp(session->scenario))
 		return target_finish(call->http, mem, out_response);
-	editor_init(&editor);
 	*out_response = receive(session, &editor, call, session->scenario->timeout_ms);
 	is_ok = !editor.has_failed;
 	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
 		*texts[i] = arena_str(mem, *texts[i]);
 		is_ok = is_ok && texts[i]->at;
 	}
-	editor_fini(&editor);
 	return is_ok ? 0 : fail(FAIL_MEMORY);
 }
 
@@ -245,13 +235,11 @@ int drill_session_call(struct drill_session *session, struct str arguments, stru
 {
 	struct target_request request;
 	struct drill_call call;
-	struct editor editor;
+	[[gnu::cleanup(editor_fini)]] struct editor editor = EDITOR_EMPTY;
 	int r;
 
-	editor_init(&editor);
 	request = endpoint(session->scenario, &editor);
 	request.body = arguments;
 	r = drill_call_begin(session, &request, str_of(NULL, 0), &call);
-	editor_fini(&editor);
 	return r == 0 ? drill_call_finish(session, &call, mem, out_response) : r;
 }

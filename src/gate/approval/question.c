@@ -55,23 +55,20 @@ static struct hash policy_hash(const struct action *action,
 
 static void write_text(struct json_writer *json, struct str text)
 {
-	struct buf visible;
+	[[gnu::cleanup(buf_fini)]] struct buf visible = {.max = SENT_MAX};
 
-	buf_init(&visible, SENT_MAX);
 	approval_visible(text, &visible);
 	json->out->is_spoiled |= visible.is_spoiled;
 	json_string(json, buf_str(&visible));
-	buf_fini(&visible);
 }
 
 /* A header that the service acts on: its lines one behind the other, or null. */
 static void write_header(struct json_writer *json, struct str name, struct str lines)
 {
 	struct http_field field;
-	struct buf value;
+	[[gnu::cleanup(buf_fini)]] struct buf value = {.max = SENT_MAX};
 	bool is_there = false;
 
-	buf_init(&value, SENT_MAX);
 	while (http_next_line(&lines, &field)) {
 		if (!str_equal_nocase(field.name, name))
 			continue;
@@ -85,7 +82,6 @@ static void write_header(struct json_writer *json, struct str name, struct str l
 		write_text(json, buf_str(&value));
 	else
 		json_null(json);
-	buf_fini(&value);
 }
 
 /* Is this line covered by one of the action's headers, or by an earlier line of the same name? */

@@ -30,13 +30,12 @@ static bool find_in_state(struct gate *gate, enum operation_state state, size_t 
 	bool is_found = false, has_more = true;
 
 	for (size_t seen = 0; seen < limit && has_more && !is_found; seen += STORE_LIST_MAX) {
-		struct arena mem;
+		[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = PAGE_MEMORY};
 		struct store_command list = {.kind = STORE_LIST,
 					     .mem = &mem,
 					     .list.filter_state = state,
 					     .page = {.before = before, .limit = STORE_LIST_MAX}};
 
-		arena_init(&mem, PAGE_MEMORY);
 		gate_ask_now(gate->store, &list);
 		for (size_t i = 0; list.result == 0 && i < list.list.found_count && !is_found;
 		     i++) {
@@ -49,7 +48,6 @@ static bool find_in_state(struct gate *gate, enum operation_state state, size_t 
 		is_found |= list.result != 0;
 		has_more = list.page.has_more;
 		before = list.page.next_before;
-		arena_fini(&mem);
 	}
 	return is_found;
 }

@@ -41,16 +41,14 @@ static const char *check_approval(const struct trial *trial)
 {
 	const struct store_command *found = &trial->found;
 	struct store_approval unused;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = BACKGROUND_MEMORY};
 	int judged;
 
 	if (!found->approval.needed)
 		return NULL;
-	arena_init(&mem, BACKGROUND_MEMORY);
 	judged = question_judge(trial->lane->generation->settings, trial->background->gate->callers,
 				&found->operation, &found->find.request, &found->approval, &mem,
 				&unused);
-	arena_fini(&mem);
 	return judged == QUESTION_STANDS ? NULL : "its approval is no longer valid";
 }
 

@@ -142,14 +142,12 @@ enum problem caller_check_token(const struct token_check *check, struct caller *
 	enum problem problem;
 	bool is_stale;
 	struct jwks *set;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = TOKEN_MEMORY};
 
 	set = issuer_keys(check->gate->issuer, &is_stale);
 	if (!set)
 		return no_keys(out_refusal);
-	arena_init(&mem, TOKEN_MEMORY);
 	problem = judge(check, set, is_stale, &mem, out_caller, out_refusal);
-	arena_fini(&mem);
 	jwks_drop(set);
 	return problem;
 }
@@ -221,16 +219,14 @@ static void woken(struct issuer_waiter *waiter)
 
 bool caller_knows_signing_key(struct gate *gate, struct str token)
 {
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = TOKEN_MEMORY};
 	struct jwks *set;
 	bool is_stale, knows;
 
 	set = issuer_keys(gate->issuer, &is_stale);
 	if (!set)
 		return false;
-	arena_init(&mem, TOKEN_MEMORY);
 	knows = jwt_key_is_known(set, token, &mem);
-	arena_fini(&mem);
 	jwks_drop(set);
 	return knows;
 }

@@ -31,14 +31,13 @@ int keys_visit(struct gate *gate, keys_visitor *visit, void *context)
 	int r = 0;
 
 	for (size_t count = LOAD_PAGE; r == 0 && count == LOAD_PAGE;) {
-		struct arena mem;
+		[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = LOAD_MEMORY};
 		struct store_command page = {.kind = STORE_KEPT,
 					     .mem = &mem,
 					     .kept = {.kind = DOCUMENT_KEY,
 						      .after = str_from(after),
 						      .limit = LOAD_PAGE}};
 
-		arena_init(&mem, LOAD_MEMORY);
 		gate_ask_now(gate->store, &page);
 		r = page.result;
 		count = page.kept.document_count;
@@ -47,7 +46,6 @@ int keys_visit(struct gate *gate, keys_visitor *visit, void *context)
 		if (r == 0 && count)
 			snprintf(after, sizeof(after), "%.*s",
 				 STR_ARG(page.kept.documents[count - 1].name));
-		arena_fini(&mem);
 	}
 	return r;
 }
@@ -98,16 +96,14 @@ static void load_uses(struct gate *gate, struct arena *mem)
 
 int keys_load(struct gate *gate, char *why, size_t why_size)
 {
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = LOAD_MEMORY};
 	char subject[SUBJECT_SIZE] = "the API keys";
 	int r = keys_visit(gate, take_document, subject);
 
-	arena_init(&mem, LOAD_MEMORY);
 	if (r == 0)
 		load_uses(gate, &mem);
 	else
 		snprintf(why, why_size, "cannot read %s from the store: %s", subject, fail_text(r));
-	arena_fini(&mem);
 	return r;
 }
 

@@ -14,12 +14,10 @@ static bool has_valid_key(const struct gate *gate, struct str text)
 	while (r > 0 &&
 	       (text = str_from_index(text, str_index(text, STR("cfk_")))).len >= KEY_TEXT) {
 		struct caller unused;
-		struct arena mem;
+		[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = SCRATCH_MEMORY};
 
-		arena_init(&mem, SCRATCH_MEMORY);
 		r = callers_find(gate->callers, str_cut(text, KEY_TEXT), env_wall_ms(gate->env),
 				 &mem, &unused);
-		arena_fini(&mem);
 		text = str_from_index(text, 1);
 	}
 	return r <= 0;

@@ -80,15 +80,11 @@ static void write_pointer(const struct position *at, struct buf *out)
 
 static bool counts(const struct search *it, const struct position *at)
 {
-	struct buf pointer;
-	bool result;
+	[[gnu::cleanup(buf_fini)]] struct buf pointer = {.max = FIELD_NAME_MAX + 1};
 
-	buf_init(&pointer, FIELD_NAME_MAX + 1);
 	write_pointer(at, &pointer);
-	result = pointer.is_spoiled ||
-		 field_identifies_request(it->source, FIELD_IN_BODY, buf_str(&pointer));
-	buf_fini(&pointer);
-	return result;
+	return pointer.is_spoiled ||
+	       field_identifies_request(it->source, FIELD_IN_BODY, buf_str(&pointer));
 }
 
 static bool has_secret_member(struct search *it, const struct json_value *object,

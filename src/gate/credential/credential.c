@@ -86,10 +86,9 @@ int credentials_load(struct store *store, struct secrets *secrets)
 		.kind = STORE_KEPT,
 		.kept.kind = DOCUMENT_SECRET,
 	};
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = SECRETS_MEMORY};
 	int r;
 
-	arena_init(&mem, SECRETS_MEMORY);
 	command.mem = &mem;
 	gate_ask_now(store, &command);
 	r = command.result;
@@ -101,7 +100,6 @@ int credentials_load(struct store *store, struct secrets *secrets)
 					document->updated_ms);
 		explicit_bzero((char *)document->value.at, document->value.len);
 	}
-	arena_fini(&mem);
 	return r;
 }
 

@@ -275,9 +275,8 @@ static void log_failed(const struct fetch *fetch, const char *why)
 	struct loop *loop = fetch->generation->home->loop;
 	const struct call *call = &fetch->call;
 	struct log_line line;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = ANSWER_MEMORY};
 
-	arena_init(&mem, ANSWER_MEMORY);
 	log_begin(&line, loop->log, LOG_WARNING, "token-not-fetched");
 	log_str(&line, "upstream", fetch->grant->upstream->name);
 	log_text(&line, "why", why);
@@ -288,7 +287,6 @@ static void log_failed(const struct fetch *fetch, const char *why)
 	if (call->client && call_error(call))
 		log_text(&line, "upstream_error", call_error(call));
 	log_end(&line);
-	arena_fini(&mem);
 }
 
 static void fetch_free(struct fetch *fetch)

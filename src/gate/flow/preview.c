@@ -14,12 +14,12 @@ static struct str take(struct request *request, const char *source)
 	struct store_request sent = {
 		.method = input->method, .target = input->target, .body = input->body};
 	struct str preview = {0};
-	struct buf lines, out;
+	[[gnu::cleanup(buf_fini)]] struct buf out = {.max = PREVIEW_MAX};
+	struct buf lines;
 
 	if (!settings->preview.requests)
 		return STR("");
 	buf_init(&lines, LINES_MAX);
-	buf_init(&out, PREVIEW_MAX);
 	for (size_t i = 0; i < input->field_count; i++)
 		http_write_field(&lines, input->fields[i].name, input->fields[i].value);
 	sent.headers = buf_str(&lines);
@@ -27,7 +27,6 @@ static struct str take(struct request *request, const char *source)
 	if (!lines.is_spoiled && !out.is_spoiled)
 		preview = arena_str(request->mem, buf_str(&out));
 	buf_fini_wiped(&lines);
-	buf_fini(&out);
 	return preview;
 }
 

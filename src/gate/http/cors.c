@@ -298,14 +298,12 @@ void cors_answer_problem(struct worker *worker, struct exchange *exchange,
 {
 	const struct generation *generation = exchange_generation(worker, exchange);
 	struct problem_facts shown = *facts;
-	struct buf lines;
+	[[gnu::cleanup(buf_fini)]] struct buf lines = {.max = LINES_MAX};
 
 	if (generation)
 		problem_detect_protocol(generation->settings, exchange, &shown);
-	buf_init(&lines, LINES_MAX);
 	buf_append_str(&lines, headers);
 	cors_permit(worker->gate, &exchange->request, &lines);
 	problem_answer(exchange, &shown, lines.is_spoiled ? headers : buf_str(&lines),
 		       &worker->metrics);
-	buf_fini(&lines);
 }

@@ -109,9 +109,8 @@ static void fit_wait_to_sdk(struct request *request)
 
 static void answer_problem(struct request *request)
 {
-	struct buf lines;
+	[[gnu::cleanup(buf_fini)]] struct buf lines = {.max = ANSWER_HEAD_MAX};
 
-	buf_init(&lines, ANSWER_HEAD_MAX);
 	if (shows_operation(request)) {
 		request->result.problem.id = &request->result.id;
 		request->result.problem.state = request->result.state;
@@ -126,7 +125,6 @@ static void answer_problem(struct request *request)
 	problem_detect_protocol(request->policy.settings, request->owner, &request->result.problem);
 	problem_answer(request->owner, &request->result.problem, buf_str(&lines),
 		       &request->worker->metrics);
-	buf_fini(&lines);
 }
 
 static bool needs_error_field(const struct request *request)
@@ -234,7 +232,8 @@ static void answer_whole(struct request *request)
 	const struct unmarking_request origin =
 		unmarking_request_of(&request->policy, request->owner);
 	struct str body = request->result.body;
-	struct buf headers, error;
+	[[gnu::cleanup(buf_fini)]] struct buf headers = {.max = ANSWER_HEAD_MAX};
+	struct buf error;
 
 	stored_encoding_adapt(http_of(request), request->policy.max_response, request->mem,
 			      &request->result.headers, &body);
@@ -242,7 +241,6 @@ static void answer_whole(struct request *request)
 	buf_init(&error, 2 * body.len + ANSWER_HEAD_MAX);
 	if (needs_error_field(request) && stripe_error_add(request->result.status, body, &error))
 		body = buf_str(&error);
-	buf_init(&headers, ANSWER_HEAD_MAX);
 	if (request->result.is_report)
 		report_lines(request, &headers);
 	else
@@ -251,7 +249,6 @@ static void answer_whole(struct request *request)
 		exchange_abort(request->owner);
 	else
 		trailers_answer(request->owner, request->result.status, buf_str(&headers), body);
-	buf_fini(&headers);
 	buf_fini(&error);
 }
 
@@ -296,9 +293,8 @@ static void stream_open(struct request *request, int64_t length)
 {
 	const struct unmarking_request origin =
 		unmarking_request_of(&request->policy, request->owner);
-	struct buf headers;
+	[[gnu::cleanup(buf_fini)]] struct buf headers = {.max = ANSWER_HEAD_MAX};
 
-	buf_init(&headers, ANSWER_HEAD_MAX);
 	answer_headers(request, &headers);
 	if (length < 0)
 		trailers_announce(request->owner, buf_str(&request->forward.call.answer.fields),
@@ -307,7 +303,6 @@ static void stream_open(struct request *request, int64_t length)
 		exchange_abort(request->owner);
 	else
 		unmarking_start(&origin, request->owner, request->result.status, &headers, length);
-	buf_fini(&headers);
 }
 
 static bool stream_write(struct request *request, struct str piece)
@@ -320,11 +315,10 @@ static bool stream_write(struct request *request, struct str piece)
 static void stream_end(struct request *request, bool is_complete)
 {
 	struct exchange *exchange = request->owner;
-	struct buf trailers;
+	[[gnu::cleanup(buf_fini)]] struct buf trailers = {.max = ANSWER_HEAD_MAX};
 
 	if (exchange->is_ended)
 		return;
-	buf_init(&trailers, ANSWER_HEAD_MAX);
 	trailers_restore(buf_str(&request->forward.answer_headers), &trailers);
 	trailers_restore(buf_str(&request->forward.first_headers), &trailers);
 	/* An HTTP/1.0 client cannot receive the trailer that reports the failure. */
@@ -334,7 +328,6 @@ static void stream_end(struct request *request, bool is_complete)
 		unmarking_end(exchange, &trailers);
 	else
 		exchange_abort(exchange);
-	buf_fini(&trailers);
 }
 
 const struct face_stream http_face_stream = {stream_open, stream_write, stream_end};

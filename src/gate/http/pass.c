@@ -239,9 +239,9 @@ static void send_head(struct pass *pass)
 {
 	const struct call *call = &pass->call;
 	const struct unmarking_request origin = unmarking_request_of(&pass->policy, pass->exchange);
-	struct buf received, lines;
+	[[gnu::cleanup(buf_fini)]] struct buf lines = {.max = PASS_LINES_MAX};
+	struct buf received;
 
-	buf_init(&lines, PASS_LINES_MAX);
 	buf_init(&received, PASS_LINES_MAX);
 	headers_from_upstream(buf_str(&call->answer.fields), &received, &received);
 	session_binding_sign(pass->exchange, pass->policy.settings, &received);
@@ -268,7 +268,6 @@ static void send_head(struct pass *pass)
 	else
 		unmarking_start(&origin, pass->exchange, call->answer.status, &lines,
 				pass->is_filtered ? EXCHANGE_UNKNOWN_LENGTH : call->answer.length);
-	buf_fini(&lines);
 }
 
 static void call_head(struct call *call)
@@ -293,15 +292,13 @@ static void call_head(struct call *call)
 
 static void write_filtered(struct pass *pass, struct str piece)
 {
-	struct buf out;
+	[[gnu::cleanup(buf_fini)]] struct buf out = {.max = FILTERED_MAX};
 
-	buf_init(&out, FILTERED_MAX);
 	pass->filter->data(pass->filter, piece, &out);
 	if (out.is_spoiled)
 		exchange_abort(pass->exchange);
 	else if (out.len)
 		pass->is_full = !unmarking_write(pass->exchange, buf_str(&out));
-	buf_fini(&out);
 }
 
 static bool call_data(struct call *call, struct str piece)
@@ -363,13 +360,12 @@ static const char *detail_of(const struct pass *pass, enum sending sending)
 static void end_response(struct pass *pass)
 {
 	struct exchange *exchange = pass->exchange;
-	struct buf trailers;
+	[[gnu::cleanup(buf_fini)]] struct buf trailers = {.max = PASS_LINES_MAX};
 
 	if (pass->is_filtered)
 		write_filtered(pass, STR(""));
 	if (exchange->is_ended)
 		return;
-	buf_init(&trailers, PASS_LINES_MAX);
 	if (pass->call.answer.trailers.len)
 		headers_from_upstream(buf_str(&pass->call.answer.trailers), &trailers, &trailers);
 	if (trailers.is_spoiled ||
@@ -377,7 +373,6 @@ static void end_response(struct pass *pass)
 		exchange_abort(exchange);
 	else
 		unmarking_end(exchange, &trailers);
-	buf_fini(&trailers);
 }
 
 /* Many clients repeat a request after a closed connection, but not after a 502. */

@@ -24,12 +24,10 @@ void pass_answer_problem(struct pass *pass, enum problem problem, const char *de
 					    .after_s = -1,
 					    .ends_with_command =
 						    pass->call.failure == NET_NO_SECRET};
-	struct buf lines;
+	[[gnu::cleanup(buf_fini)]] struct buf lines = {.max = PASS_LINES_MAX};
 
-	buf_init(&lines, PASS_LINES_MAX);
 	http_write_field(&lines, STR("X-Request-Id"), pass->request_id);
 	pass_send_problem(pass, facts, buf_str(&lines));
-	buf_fini(&lines);
 }
 
 /* Does it read for every service, also for one that lets a request name another method? */

@@ -74,9 +74,8 @@ static void write_xml_text(struct buf *body, struct str text)
 static void write_xml(struct buf *body, const struct problem_facts *facts,
 		      const struct problem_format *format)
 {
-	struct buf message;
+	[[gnu::cleanup(buf_fini)]] struct buf message = {.max = RESPONSE_PART_MAX};
 
-	buf_init(&message, RESPONSE_PART_MAX);
 	problem_message(&message, facts);
 	buf_append_str(body, STR("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"));
 	if (format->syntax == SYNTAX_SOAP) {
@@ -88,7 +87,6 @@ static void write_xml(struct buf *body, const struct problem_facts *facts,
 	write_xml_text(body, buf_str(&message));
 	buf_append_str(body, STR("</Message></Error>"));
 	buf_append_str(body, str_from(format->xml_close));
-	buf_fini(&message);
 }
 
 static void write_aws_json(struct buf *body, const struct problem_facts *facts)
@@ -140,14 +138,13 @@ void problem_answer(struct exchange *exchange, const struct problem_facts *facts
 	const struct problem_format *format = &problem_format_native;
 	struct problem_facts shown = *facts;
 	enum sdk sdk = sdk_detect(&exchange->request);
-	struct buf headers, body, detail;
+	[[gnu::cleanup(buf_fini)]] struct buf headers = {.max = RESPONSE_PART_MAX};
+	[[gnu::cleanup(buf_fini)]] struct buf body = {.max = RESPONSE_PART_MAX};
+	[[gnu::cleanup(buf_fini)]] struct buf detail = {.max = RESPONSE_PART_MAX};
 
 	shown.omits_error = sdk == SDK_READS_MESSAGE || (sdk == SDK_NONE && facts->is_short);
 	shown.is_for_own_client = str_starts_with(
 		http_request_value(&exchange->request, STR("User-Agent")), STR("counterfoil/"));
-	buf_init(&headers, RESPONSE_PART_MAX);
-	buf_init(&body, RESPONSE_PART_MAX);
-	buf_init(&detail, RESPONSE_PART_MAX);
 	complete_command(&shown, exchange_shown_data(exchange), &detail);
 	if (sdk_is_transparent(interception_client_mode(exchange, facts->client_mode),
 			       &exchange->request)) {
@@ -171,7 +168,4 @@ void problem_answer(struct exchange *exchange, const struct problem_facts *facts
 	else
 		exchange_answer(exchange, problem_status(&shown), buf_str(&headers),
 				buf_str(&body));
-	buf_fini(&headers);
-	buf_fini(&body);
-	buf_fini(&detail);
 }

@@ -116,7 +116,7 @@ static void answer_response(struct status_query *inquiry)
 	const struct interception *run = interception_of(exchange_of(inquiry));
 	struct str lines = operation->answer.headers, body = operation->answer.body;
 	char id[OPERATION_ID_TEXT + 1];
-	struct buf headers;
+	[[gnu::cleanup(buf_fini)]] struct buf headers = {.max = STATUS_HEAD_MAX};
 
 	if (!operation->answer.status ||
 	    (operation_is_open(operation->state) && operation->state != STATE_RUNNING)) {
@@ -141,7 +141,6 @@ static void answer_response(struct status_query *inquiry)
 			      inquiry->mem, &lines, &body);
 	unmarking_whole(&origin, inquiry->mem, &lines, &body);
 	operation_id_write(&operation->id, id);
-	buf_init(&headers, STATUS_HEAD_MAX);
 	links_rewrite(exchange_of(inquiry), settings, upstream, lines, &headers);
 	http_write_field(&headers, STR("Operation-Id"), str_from(id));
 	http_write_field(&headers, STR("Operation-State"),
@@ -149,7 +148,6 @@ static void answer_response(struct status_query *inquiry)
 	buf_append_str(&headers, STR("Idempotent-Replayed: true\r\n"));
 	headers_expose(operation->answer.headers, &headers);
 	trailers_answer(exchange_of(inquiry), operation->answer.status, buf_str(&headers), body);
-	buf_fini(&headers);
 }
 
 /*

@@ -103,10 +103,9 @@ enum client_text { TEXT_RAW, TEXT_PATH, TEXT_SUMMARY };
 static void append_client_text(struct chat *chat, struct str text, enum client_text kind,
 			       size_t max)
 {
-	struct buf masked, visible;
+	[[gnu::cleanup(buf_fini)]] struct buf masked = {.max = SCRATCH_MAX};
+	[[gnu::cleanup(buf_fini)]] struct buf visible = {.max = SCRATCH_MAX};
 
-	buf_init(&masked, SCRATCH_MAX);
-	buf_init(&visible, SCRATCH_MAX);
 	if (kind == TEXT_PATH)
 		mask_target(chat->action, text, max, &masked);
 	else
@@ -115,8 +114,6 @@ static void append_client_text(struct chat *chat, struct str text, enum client_t
 		approval_visible(buf_str(&masked), &visible);
 	append_escaped(chat, buf_str(kind == TEXT_SUMMARY ? &masked : &visible), max, true);
 	chat->details.is_spoiled |= masked.is_spoiled || visible.is_spoiled;
-	buf_fini(&masked);
-	buf_fini(&visible);
 }
 
 static struct str text_in(const struct chat *chat, struct str json, const char *name)
@@ -187,7 +184,7 @@ static void describe_approval(struct chat *chat)
 	const struct notify_message *message = chat->message;
 	const struct store_approval *approval = &message->found->approval;
 	struct str consequence = text_in(chat, approval->shown, "consequence");
-	struct buf summary;
+	[[gnu::cleanup(buf_fini)]] struct buf summary = {.max = SCRATCH_MAX};
 
 	if (message->count == 1)
 		snprintf(chat->title, sizeof(chat->title), "Approval needed");
@@ -196,11 +193,9 @@ static void describe_approval(struct chat *chat)
 			 message->count);
 	chat->link_text = "Review in the console";
 	chat->tag = "raised_hand";
-	buf_init(&summary, SCRATCH_MAX);
 	mask_summary(text_in(chat, approval->shown, "summary"), message->found->operation.path,
 		     false, &summary);
 	append_operation(chat, buf_str(&summary));
-	buf_fini(&summary);
 	if (consequence.len) {
 		buf_append_str(&chat->details, STR("\nConsequence: "));
 		append_escaped(chat, consequence, (size_t)2 * NAME_MAX_BYTES, false);

@@ -76,14 +76,12 @@ static void write_summary(struct json_writer *json, const struct notify_message 
 {
 	const struct action *action =
 		operation_action(message->settings, &message->found->operation);
-	struct buf masked;
+	[[gnu::cleanup(buf_fini)]] struct buf masked = {.max = (size_t)16 * APPROVAL_SUMMARY_MAX};
 
-	buf_init(&masked, (size_t)16 * APPROVAL_SUMMARY_MAX);
 	mask_summary(summary, message->found->operation.path,
 		     action && mask_hides_summary(action, summary), &masked);
 	json_string(json, buf_str(&masked));
 	json->out->is_spoiled |= masked.is_spoiled;
-	buf_fini(&masked);
 }
 
 static void write_approval(struct json_writer *json, const struct notify_message *message)
@@ -113,9 +111,8 @@ static void write_approval(struct json_writer *json, const struct notify_message
 static void write_unknown(struct json_writer *json, const struct notify_message *message)
 {
 	const struct store_operation *operation = &message->found->operation;
-	struct buf path;
+	[[gnu::cleanup(buf_fini)]] struct buf path = {.max = (size_t)2 * PATH_SHOWN};
 
-	buf_init(&path, (size_t)2 * PATH_SHOWN);
 	mask_target(operation_action(message->settings, operation), operation->path, PATH_SHOWN,
 		    &path);
 	json_pair(json, "method", operation->method);
@@ -125,7 +122,6 @@ static void write_unknown(struct json_writer *json, const struct notify_message 
 	if (message->notice->event == NOTICE_UNFINISHED)
 		json_pair(json, "state", str_from(operation_state_name(operation->state)));
 	json->out->is_spoiled |= path.is_spoiled;
-	buf_fini(&path);
 }
 
 static void write_body(struct notify_message *message, const char *id)
@@ -160,7 +156,7 @@ void notify_write_webhook(struct notify_message *message)
 	const struct settings *settings = message->settings;
 	char id[OPERATION_ID_TEXT + 1] = "restore", name[OPERATION_ID_TEXT + 32], seconds[24];
 	struct webhook webhook;
-	struct buf signature;
+	[[gnu::cleanup(buf_fini)]] struct buf signature = {.max = SIGNATURES_MAX};
 
 	if (message->found)
 		operation_id_write(&message->notice->id, id);
@@ -177,7 +173,6 @@ void notify_write_webhook(struct notify_message *message)
 		.timestamp = str_from(seconds),
 		.body = buf_str(&message->body),
 	};
-	buf_init(&signature, SIGNATURES_MAX);
 	webhook_signatures(settings->notify.secrets, settings->notify.secret_count, &webhook,
 			   &signature);
 	buf_printf(&message->headers,
@@ -186,5 +181,4 @@ void notify_write_webhook(struct notify_message *message)
 		   name, seconds);
 	http_write_field(&message->headers, STR("webhook-signature"), buf_str(&signature));
 	message->headers.is_spoiled |= signature.is_spoiled;
-	buf_fini(&signature);
 }

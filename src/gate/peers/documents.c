@@ -157,10 +157,9 @@ static int load_changed_keys(struct gate *gate, int64_t *revision, struct arena 
 int peers_load_documents(struct peers *peers, int64_t *revision)
 {
 	int64_t loaded = peers->must_reload ? 0 : peers->view.document_revision;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = LOAD_MEMORY};
 	int r;
 
-	arena_init(&mem, LOAD_MEMORY);
 	r = loaded ? load_changed_keys(peers->gate, &loaded, &mem) : STORE_ABSENT;
 	if (r == 0)
 		*revision = loaded;
@@ -168,7 +167,6 @@ int peers_load_documents(struct peers *peers, int64_t *revision)
 		r = load_keys(peers->gate, &mem);
 	if (r == 0)
 		r = load_secrets(peers->gate, &mem);
-	arena_fini(&mem);
 	return r;
 }
 
@@ -182,10 +180,9 @@ void peers_merge_key_uses(struct peers *peers)
 	struct callers *callers = peers->gate->callers;
 	struct pg_array ids = {0}, times = {0};
 	struct callers_use *uses = NULL;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = LOAD_MEMORY};
 	size_t count = 0;
 
-	arena_init(&mem, LOAD_MEMORY);
 	pg_array_reset(&ids, PG_BYTES);
 	pg_array_reset(&times, PG_INT64);
 	(void)callers_list(callers, &mem, &uses, &count);
@@ -200,5 +197,4 @@ void peers_merge_key_uses(struct peers *peers)
 		peers->uses_since_ms = env_wall_ms(peers->gate->env) - USES_OVERLAP_MS;
 	buf_fini(&ids.bytes);
 	buf_fini(&times.bytes);
-	arena_fini(&mem);
 }

@@ -48,14 +48,12 @@ static void write_masked(struct body_preview *preview, struct str text, size_t m
 static void write_string(struct body_preview *preview, struct str text, size_t max)
 {
 	struct json_writer json;
-	struct buf masked;
+	[[gnu::cleanup(buf_fini)]] struct buf masked = {.max = preview->text.max};
 
-	buf_init(&masked, preview->text.max);
 	preview->is_cut |= mask_text(preview->action, text, max, &masked);
 	json_writer_init(&json, &preview->text);
 	json_string(&json, buf_str(&masked));
 	preview->text.is_spoiled |= masked.is_spoiled;
-	buf_fini(&masked);
 }
 
 static void start_line(struct body_preview *preview, bool needs_comma, int depth)
@@ -236,17 +234,13 @@ void body_preview(struct body_preview *preview)
 {
 	struct str body = preview->body;
 	struct fingerprint_error unused;
-	struct arena mem;
-	struct buf room;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = WORK_MAX};
+	[[gnu::cleanup(buf_fini)]] struct buf room = {.max = SIZE_MAX / 2};
 
 	buf_init(&preview->text, TEXT_GROWTH * (preview->max + NAME_SHOWN));
-	buf_init(&room, SIZE_MAX / 2);
-	arena_init(&mem, WORK_MAX);
 	if (preview->content_encoding.len &&
 	    coding_decode(preview->content_encoding, body, WORK_MAX, &room, &body, &unused) != 0)
 		preview->omitted = "compressed data that is too large or cannot be decoded";
 	else if (body.len)
 		write_body(preview, body, &mem);
-	arena_fini(&mem);
-	buf_fini(&room);
 }

@@ -73,17 +73,15 @@ static bool may_have_value(struct str raw, struct str value)
 static bool body_has_value(struct body_preview *preview, struct str value)
 {
 	struct json_writer json;
-	struct buf quoted;
+	[[gnu::cleanup(buf_fini)]] struct buf quoted = {.max = TEXT_MAX};
 	bool is_found;
 
 	body_preview(preview);
-	buf_init(&quoted, TEXT_MAX);
 	json_writer_init(&json, &quoted);
 	json_string(&json, value);
 	is_found = has_value(buf_str(&preview->text), value) ||
 		   (!quoted.is_spoiled &&
 		    has_value(buf_str(&preview->text), str_of(quoted.at + 1, quoted.len - 2)));
-	buf_fini(&quoted);
 	buf_fini(&preview->text);
 	return is_found;
 }
@@ -91,16 +89,12 @@ static bool body_has_value(struct body_preview *preview, struct str value)
 static bool location_has_value(const struct action *action, struct str headers, struct str value)
 {
 	struct str url = http_line_value(headers, STR("Location"));
-	struct buf masked;
-	bool is_found;
+	[[gnu::cleanup(buf_fini)]] struct buf masked = {.max = TEXT_MAX};
 
 	if (!may_have_value(url, value))
 		return false;
-	buf_init(&masked, TEXT_MAX);
 	mask_url(action, url, BODY_MAX, &masked);
-	is_found = has_value(buf_str(&masked), value);
-	buf_fini(&masked);
-	return is_found;
+	return has_value(buf_str(&masked), value);
 }
 
 /* Whether a response is unreadable must not depend on the value, or that would reveal a secret. */
@@ -115,11 +109,10 @@ enum preview_match preview_search(const struct action *action, const struct stor
 	};
 	enum preview_match match = PREVIEW_ABSENT;
 	struct fingerprint_error unused;
-	struct buf room;
+	[[gnu::cleanup(buf_fini)]] struct buf room = {.max = 0};
 
 	if (location_has_value(action, headers, value))
 		return PREVIEW_FOUND;
-	buf_init(&room, 0);
 	if (!response->is_kept ||
 	    coding_decode(http_line_value(headers, STR("Content-Encoding")), response->body,
 			  BODY_MAX, &room, &preview.body, &unused) != 0 ||
@@ -128,6 +121,5 @@ enum preview_match preview_search(const struct action *action, const struct stor
 	else if (may_have_value(preview.body, value) && body_has_value(&preview, value))
 		match = PREVIEW_FOUND;
 	*read_bytes += response->body.len + room.len;
-	buf_fini(&room);
 	return match;
 }

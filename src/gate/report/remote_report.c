@@ -66,9 +66,8 @@ void remote_report_json(struct json_writer *json, const struct run_report *repor
 	const struct report_item *lines = of_replays ? shown->replays : shown->lines;
 	size_t count = of_replays ? shown->replay_count : shown->count;
 	uint64_t omitted = of_replays ? 0 : shown->omitted;
-	struct buf next;
+	[[gnu::cleanup(buf_fini)]] struct buf next = {.max = ADVICE_MAX};
 
-	buf_init(&next, ADVICE_MAX);
 	json_open_object(json);
 	json_put_array(json, "items");
 	for (size_t i = 0; i < count && i < max; i++) {
@@ -88,5 +87,4 @@ void remote_report_json(struct json_writer *json, const struct run_report *repor
 	json_close_array(json);
 	json_put_integer(json, "omitted", (int64_t)omitted);
 	json_close_object(json);
-	buf_fini(&next);
 }

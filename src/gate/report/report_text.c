@@ -367,7 +367,7 @@ enum { TEXT_MAX = 2048 };
 void report_write_members(struct json_writer *json, const struct report_item *line, struct str next)
 {
 	char id[OPERATION_ID_TEXT + 1] = "";
-	struct buf text;
+	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = TEXT_MAX};
 
 	if (!operation_id_equal(&line->id, &(struct operation_id){0}))
 		operation_id_write(&line->id, id);
@@ -392,11 +392,9 @@ void report_write_members(struct json_writer *json, const struct report_item *li
 			  str_after(str_cut(report_note(line), line->quote_edge - 2U),
 				    STR(REPORT_KEY_PREFIX)));
 	report_write_sending_json(json, line);
-	buf_init(&text, TEXT_MAX);
 	report_write_event(line, &text);
 	json_put_text(json, "text", buf_str(&text));
 	json_put_text(json, "next", next);
-	buf_fini(&text);
 }
 
 static void write_lines(struct json_writer *json, const struct report_item *lines, size_t count,
@@ -404,14 +402,12 @@ static void write_lines(struct json_writer *json, const struct report_item *line
 {
 	json_open_array(json);
 	for (size_t i = 0; i < count; i++) {
-		struct buf next;
+		[[gnu::cleanup(buf_fini)]] struct buf next = {.max = TEXT_MAX};
 
-		buf_init(&next, TEXT_MAX);
 		report_write_next(&lines[i], run, NULL, &next);
 		json_open_object(json);
 		report_write_members(json, &lines[i], buf_str(&next));
 		json_close_object(json);
-		buf_fini(&next);
 	}
 	json_close_array(json);
 }

@@ -119,9 +119,8 @@ static void write_route_action(const struct recorded_write *write, struct buf *o
 	const struct settings_upstream *upstream = policy_upstream(write->policy);
 	struct str operation = report_place_operation(&write->place);
 	bool is_default = str_equal(upstream->name, STR("default"));
-	struct buf route;
+	[[gnu::cleanup(buf_fini)]] struct buf route = {.max = RULE_MAX};
 
-	buf_init(&route, RULE_MAX);
 	write_route(write, &route);
 	if (upstream->is_implicit)
 		buf_printf(out, "this host to `upstreams` as NAME, and ");
@@ -142,7 +141,6 @@ static void write_route_action(const struct recorded_write *write, struct buf *o
 		buf_printf(out, ", %s: \"%.*s\"",
 			   write->payload->is_graphql ? "mutation" : "operation",
 			   STR_ARG(operation));
-	buf_fini(&route);
 }
 
 static void write_tool_action(const struct recorded_write *write, struct buf *out)

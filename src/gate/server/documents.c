@@ -5,31 +5,27 @@ enum { DOCUMENTS_MEMORY = 16 * 1024 * 1024 };
 
 int documents_read(struct gate *gate, const char *name, struct buf *out)
 {
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = DOCUMENTS_MEMORY};
 	struct store_command kept = {
 		.kind = STORE_KEPT, .mem = &mem, .kept.kind = DOCUMENT_SETTING};
 
-	arena_init(&mem, DOCUMENTS_MEMORY);
 	gate_ask_now(gate->store, &kept);
 	for (size_t i = 0; kept.result == 0 && i < kept.kept.document_count; i++) {
 		if (str_equal(kept.kept.documents[i].name, str_from(name)))
 			kept.result = buf_append_str(out, kept.kept.documents[i].value);
 	}
-	arena_fini(&mem);
 	return kept.result;
 }
 
 int documents_write(struct gate *gate, const char *name, struct str value)
 {
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = DOCUMENTS_MEMORY};
 	struct store_command keep = {
 		.kind = STORE_KEEP,
 		.mem = &mem,
 		.keep.document = {DOCUMENT_SETTING, str_from(name), value},
 	};
 
-	arena_init(&mem, DOCUMENTS_MEMORY);
 	gate_ask_now(gate->store, &keep);
-	arena_fini(&mem);
 	return keep.result;
 }

@@ -64,9 +64,8 @@ static void load_upstream(struct settings *settings, struct settings_upstream *u
 
 void renames_load(struct gate *gate, struct settings *settings, struct str scope)
 {
-	struct buf lines;
+	[[gnu::cleanup(buf_fini)]] struct buf lines = {.max = 2 * STORE_DOCUMENT_VALUE_MAX};
 
-	buf_init(&lines, 2 * STORE_DOCUMENT_VALUE_MAX);
 	if (documents_read(gate, DOCUMENT, &lines) == 0) {
 		size_t known = lines.len;
 		struct str kept;
@@ -80,5 +79,4 @@ void renames_load(struct gate *gate, struct settings *settings, struct str scope
 		if (lines.len > known && !lines.is_spoiled)
 			documents_write(gate, DOCUMENT, kept);
 	}
-	buf_fini(&lines);
 }

@@ -114,16 +114,12 @@ static struct str id_of_location(const struct forward *forward, struct arena *me
 
 static bool is_plain_id(struct str id)
 {
-	struct buf masked;
-	bool is_unchanged;
+	[[gnu::cleanup(buf_fini)]] struct buf masked = {.max = REFERENCE_MAX};
 
 	if (!id.len || id.len > REFERENCE_MAX || !str_is_within(id, '!', '~'))
 		return false;
-	buf_init(&masked, REFERENCE_MAX);
 	mask_value(id, REFERENCE_MAX, &masked);
-	is_unchanged = str_equal(buf_str(&masked), id);
-	buf_fini(&masked);
-	return is_unchanged;
+	return str_equal(buf_str(&masked), id);
 }
 
 /* An ID may repeat a secret from the request's URL, and the ID of a session is often its token. */
@@ -139,15 +135,13 @@ static bool may_be_shown(struct str target, struct str id)
 struct str default_reference(const struct forward *forward)
 {
 	struct str id, reference = STR("");
-	struct arena scratch;
+	[[gnu::cleanup(arena_fini)]] struct arena scratch = {.ceiling = SCRATCH_MAX};
 
-	arena_init(&scratch, SCRATCH_MAX);
 	id = id_of_body(forward, &scratch);
 	if (!id.len)
 		id = id_of_location(forward, &scratch);
 	if (may_be_shown(forward->target, id))
 		reference = arena_str(forward->mem, id);
-	arena_fini(&scratch);
 	return reference;
 }
 

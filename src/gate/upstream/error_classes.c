@@ -73,12 +73,11 @@ bool condition_header_holds(const struct rule_condition *condition, struct str l
 	struct str text = http_line_value(lines, condition->header);
 	struct json_value number = {.type = JSON_NUMBER};
 	bool holds = false, is_number;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = HEADER_NUMBER_MEMORY};
 
 	if (!text.len || !condition->choice_count)
 		return text.len && (!condition->contains.len ||
 				    text_contains_nocase(text, condition->contains));
-	arena_init(&mem, HEADER_NUMBER_MEMORY);
 	is_number = json_number_read(text, &json_limits_default, &mem, &number.number) == 0;
 	for (size_t i = 0; i < condition->choice_count; i++) {
 		const struct json_value *choice = condition->choices[i];
@@ -87,7 +86,6 @@ bool condition_header_holds(const struct rule_condition *condition, struct str l
 				 ? str_equal_nocase(choice->string, text)
 				 : is_number && json_is_same_scalar(choice, &number);
 	}
-	arena_fini(&mem);
 	return holds;
 }
 

@@ -114,30 +114,26 @@ static bool recode(struct filtered_body *body, struct str piece, struct buf *pla
 
 bool filtered_body_feed(struct filtered_body *body, struct str piece, struct buf *out)
 {
-	struct buf plain;
+	[[gnu::cleanup(buf_fini)]] struct buf plain = {.max = SIZE_MAX / 2};
 	bool is_valid = true;
 
-	buf_init(&plain, SIZE_MAX / 2);
 	if (!body->is_compressed)
 		marker_filter_feed(body->filter, piece, out);
 	else if (piece.len)
 		is_valid = (body->has_begun || begin_coding(body, piece.at[0])) &&
 			   recode(body, piece, &plain, out);
-	buf_fini(&plain);
 	return is_valid && !out->is_spoiled;
 }
 
 bool filtered_body_end(struct filtered_body *body, struct buf *out)
 {
-	struct buf plain;
+	[[gnu::cleanup(buf_fini)]] struct buf plain = {.max = SIZE_MAX / 2};
 
 	if (!body->has_begun) {
 		marker_filter_end(body->filter, out);
 		return !out->is_spoiled;
 	}
-	buf_init(&plain, SIZE_MAX / 2);
 	marker_filter_end(body->filter, &plain);
 	compress_into(&body->deflater, &plain, Z_FINISH, out);
-	buf_fini(&plain);
 	return body->is_complete && !out->is_spoiled;
 }

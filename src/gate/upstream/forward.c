@@ -106,15 +106,13 @@ bool forward_decode(struct str headers, struct str body, size_t max, struct aren
 	struct str coding = http_line_value(headers, STR("Content-Encoding"));
 	struct str decoded = str_of(NULL, 0), text;
 	struct fingerprint_error unused;
-	struct buf room;
+	[[gnu::cleanup(buf_fini)]] struct buf room = {.max = 0};
 
 	*out_body = body;
 	if (!coding.len || !body.len || str_equal_nocase(coding, STR("identity")))
 		return true;
-	buf_init(&room, 0);
 	if (coding_decode(coding, body, max, &room, &text, &unused) == 0)
 		decoded = arena_str(mem, text);
-	buf_fini(&room);
 	if (decoded.at)
 		*out_body = decoded;
 	return decoded.at != NULL;

@@ -16,13 +16,11 @@ int marking_plan(const struct action *action, const struct marker_request *reque
 	struct request_marker marker = {.rule = action->marker};
 	struct marker_result result = {.obstacle =
 					       "the argument is not a GraphQL variable of its own"};
-	struct arena scratch;
-	struct buf stored;
+	[[gnu::cleanup(arena_fini)]] struct arena scratch = {.ceiling = MARKER_MEMORY};
+	[[gnu::cleanup(buf_fini)]] struct buf stored = {.max = MARKER_BODY_MAX};
 
 	if (!marker.rule.at.len)
 		return 0;
-	arena_init(&scratch, MARKER_MEMORY);
-	buf_init(&stored, MARKER_BODY_MAX);
 	/* The operation has no ID yet, but all values of one rule have the same length. */
 	marker.value = request_marker_value(&marker.rule, &(struct operation_id){0}, &scratch);
 	/* Only here, so that a random value in a retry cannot stop a marked operation. */
@@ -36,8 +34,6 @@ int marking_plan(const struct action *action, const struct marker_request *reque
 		recovery->unmarked = str_from(result.obstacle);
 	else if (marker.value.len && !stored.is_spoiled)
 		recovery->marker = arena_str(mem, buf_str(&stored));
-	buf_fini(&stored);
-	arena_fini(&scratch);
 	return recovery->marker.len || recovery->unmarked.len ? 0 : FAIL_MEMORY;
 }
 
@@ -82,15 +78,13 @@ static struct str marking_text(const struct request_marker *marker,
 bool marking_recall(const struct store_operation *operation, const struct store_request *request,
 		    struct arena *mem, struct request_marker *out_marker, struct str *out_text)
 {
-	struct arena scratch;
+	[[gnu::cleanup(arena_fini)]] struct arena scratch = {.ceiling = MARKER_MEMORY};
 
 	if (!request_marker_read(recovery_record_read(operation->probe).marker, &operation->id, mem,
 				 out_marker))
 		return false;
-	arena_init(&scratch, MARKER_MEMORY);
 	*out_text = marking_text(out_marker, request, &scratch);
 	/* After an attempt that could not be marked, no item is an exact match. */
 	*out_text = arena_str(mem, out_text->len ? *out_text : out_marker->value);
-	arena_fini(&scratch);
 	return out_text->at != NULL;
 }

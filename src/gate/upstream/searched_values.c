@@ -220,18 +220,14 @@ static bool shows_other(const struct action *action, const struct rule_part *par
 			struct str body)
 {
 	const struct json_value *response;
-	struct arena scratch;
+	[[gnu::cleanup(arena_fini)]] struct arena scratch = {.ceiling = RESPONSE_MEMORY};
 	struct str shown;
-	bool is_other;
 
-	arena_init(&scratch, RESPONSE_MEMORY);
 	response = response_json(STR(""), body, &scratch, NULL);
 	shown = key_values_shown(
 		part, action->tool.len ? tool_call_content(response, &scratch) : response,
 		&scratch);
-	is_other = shown.len && !str_equal(shown, sent);
-	arena_fini(&scratch);
-	return is_other;
+	return shown.len && !str_equal(shown, sent);
 }
 
 void searched_values_check_response(const struct action *action, const struct str *parts,

@@ -43,8 +43,7 @@ static bool is_marked_as_replay(struct str lines)
 static bool is_aws_throttling(int status, struct str lines, struct str body)
 {
 	struct str code = http_line_value(lines, STR("X-Amzn-Query-Error"));
-	struct arena mem;
-	bool is_throttling;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = (size_t)2 * ERROR_BODY_MAX};
 
 	if (status != 400 && status != 403)
 		return false;
@@ -53,11 +52,8 @@ static bool is_aws_throttling(int status, struct str lines, struct str body)
 	code = http_line_value(lines, STR("X-Amzn-ErrorType"));
 	if (code.len)
 		return refusal_is_aws_throttling_code(code);
-	arena_init(&mem, (size_t)2 * ERROR_BODY_MAX);
 	(void)forward_decode(lines, body, ERROR_BODY_MAX, &mem, &body);
-	is_throttling = refusal_is_aws_throttling(body);
-	arena_fini(&mem);
-	return is_throttling;
+	return refusal_is_aws_throttling(body);
 }
 
 static struct outcome_response read_response(int status, struct str lines, struct str body)

@@ -207,12 +207,10 @@ static void filter_whole(const struct hidden_markers *markers, struct arena *mem
 {
 	struct str new_lines = {0}, new_text = {0};
 	struct filtered_body *body;
-	struct buf filtered, head;
-	struct arena scratch;
+	[[gnu::cleanup(buf_fini)]] struct buf filtered = {.max = SIZE_MAX / 2};
+	[[gnu::cleanup(buf_fini)]] struct buf head = {.max = SIZE_MAX / 2};
+	[[gnu::cleanup(arena_fini)]] struct arena scratch = {.ceiling = FILTER_MEMORY};
 
-	arena_init(&scratch, FILTER_MEMORY);
-	buf_init(&filtered, SIZE_MAX / 2);
-	buf_init(&head, SIZE_MAX / 2);
 	body = filtered_body_new(markers, coding_of(*lines), text->len, &scratch);
 	if (body && filtered_body_feed(body, *text, &filtered) &&
 	    filtered_body_end(body, &filtered) && filtered_body_has_changed(body)) {
@@ -225,9 +223,6 @@ static void filter_whole(const struct hidden_markers *markers, struct arena *mem
 		*lines = new_lines;
 		*text = new_text;
 	}
-	buf_fini(&head);
-	buf_fini(&filtered);
-	arena_fini(&scratch);
 }
 
 void unmarking_whole(const struct unmarking_request *request, struct arena *mem, struct str *lines,
@@ -289,7 +284,7 @@ bool unmarking_write(struct exchange *exchange, struct str piece)
 {
 	struct unmarking *unmarking = exchange->unmarking;
 	bool has_room = true;
-	struct buf out;
+	[[gnu::cleanup(buf_fini)]] struct buf out = {.max = SIZE_MAX / 2};
 
 	if (!unmarking)
 		return exchange_write(exchange, piece);
@@ -300,19 +295,17 @@ bool unmarking_write(struct exchange *exchange, struct str piece)
 		unmarking->held_len += piece.len;
 		return true;
 	}
-	buf_init(&out, SIZE_MAX / 2);
 	if (filtered_body_feed(unmarking->body, piece, &out))
 		has_room = exchange_write(exchange, buf_str(&out));
 	else
 		exchange_abort(exchange);
-	buf_fini(&out);
 	return has_room;
 }
 
 void unmarking_end(struct exchange *exchange, struct buf *trailers)
 {
 	struct unmarking *unmarking = exchange->unmarking;
-	struct buf out;
+	[[gnu::cleanup(buf_fini)]] struct buf out = {.max = SIZE_MAX / 2};
 
 	if (!unmarking) {
 		exchange_end_with(exchange, buf_str(trailers));
@@ -325,7 +318,6 @@ void unmarking_end(struct exchange *exchange, struct buf *trailers)
 		exchange_answer(exchange, unmarking->status, unmarking->lines, text);
 		return;
 	}
-	buf_init(&out, SIZE_MAX / 2);
 	drop_digests(trailers);
 	if (filtered_body_end(unmarking->body, &out) && !trailers->is_spoiled) {
 		(void)exchange_write(exchange, buf_str(&out));
@@ -333,5 +325,4 @@ void unmarking_end(struct exchange *exchange, struct buf *trailers)
 	} else {
 		exchange_abort(exchange);
 	}
-	buf_fini(&out);
 }

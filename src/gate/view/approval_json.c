@@ -99,19 +99,15 @@ static bool mask_shown(struct str path, const struct json_value *shown, struct a
 	struct json_value *target =
 		(struct json_value *)approval_part(approval_part(shown, "sent"), "target");
 	struct masked_path room;
-	struct buf masked;
-	bool is_whole;
+	[[gnu::cleanup(buf_fini)]] struct buf masked = {.max = (size_t)16 * APPROVAL_SUMMARY_MAX};
 
 	if (target && target->type == JSON_STRING &&
 	    !replace_string(target, path_mask(shown_target(path, target->string, mem), &room), mem))
 		return false;
 	if (!summary || summary->type != JSON_STRING)
 		return true;
-	buf_init(&masked, (size_t)16 * APPROVAL_SUMMARY_MAX);
 	mask_summary(summary->string, path, false, &masked);
-	is_whole = !masked.is_spoiled && replace_string(summary, buf_str(&masked), mem);
-	buf_fini(&masked);
-	return is_whole;
+	return !masked.is_spoiled && replace_string(summary, buf_str(&masked), mem);
 }
 
 /* Leaves only what comes from the configuration, so a new member is hidden by default. */
@@ -257,11 +253,10 @@ void approval_earlier_json(struct json_writer *json, const struct store_command 
 			   const struct action *action, enum viewer viewer)
 {
 	const struct store_operation *write = store_found(find)->earlier_unknown;
-	struct buf error;
+	[[gnu::cleanup(buf_fini)]] struct buf error = {.max = PREVIEW_MAX};
 
 	if (!write || viewer == VIEWER_CALLER)
 		return;
-	buf_init(&error, PREVIEW_MAX);
 	if (viewer == VIEWER_APPROVER)
 		write_error(&error, write, action, find->mem);
 	json_put_object(json, "earlier_unknown");
@@ -270,7 +265,6 @@ void approval_earlier_json(struct json_writer *json, const struct store_command 
 	json_put_text(json, "error", buf_str(&error));
 	json_close_object(json);
 	json->out->is_spoiled |= error.is_spoiled;
-	buf_fini(&error);
 }
 
 /* -- the whole --------------------------------------------------------------------- */
@@ -368,7 +362,8 @@ static void write_preview(struct json_writer *json, const struct telling *tellin
 	const struct json_value *command = approval_part(telling->shown, "command");
 	struct str body = telling->find ? store_found(telling->find)->request.body : STR("");
 	struct fingerprint_error unused;
-	struct buf decoded, visible;
+	[[gnu::cleanup(buf_fini)]] struct buf decoded = {.max = (size_t)2 * PREVIEW_MAX};
+	[[gnu::cleanup(buf_fini)]] struct buf visible = {.max = (size_t)8 * PREVIEW_MAX};
 	struct str coding;
 	bool is_truncated;
 	int r;
@@ -385,10 +380,8 @@ static void write_preview(struct json_writer *json, const struct telling *tellin
 	}
 	coding = http_line_value(store_found(telling->find)->request.headers,
 				 STR("Content-Encoding"));
-	buf_init(&decoded, (size_t)2 * PREVIEW_MAX);
 	/* A body that cannot be decoded is shown as it was sent. */
 	r = coding_decode(coding, body, PREVIEW_MAX, &decoded, &body, &unused);
-	buf_init(&visible, (size_t)8 * PREVIEW_MAX);
 	is_truncated = body.len > PREVIEW_MAX || r == FINGERPRINT_TOO_LARGE;
 	approval_visible(is_truncated ? str_cut(body, PREVIEW_START) : body, &visible);
 	if (is_truncated)
@@ -396,8 +389,6 @@ static void write_preview(struct json_writer *json, const struct telling *tellin
 	json->out->is_spoiled |= r < 0 || visible.is_spoiled;
 	json_string(json, buf_str(&visible));
 	json_put_boolean(json, "body_truncated", is_truncated);
-	buf_fini(&visible);
-	buf_fini(&decoded);
 }
 
 static void write_asker(struct json_writer *json, const struct telling *telling)

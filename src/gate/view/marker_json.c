@@ -43,14 +43,13 @@ static bool write_marked(struct json_writer *json, struct str stored, const stru
 void marker_member_json(struct json_writer *json, const struct store_operation *operation)
 {
 	const struct recovery_record recovery = recovery_record_read(operation->probe);
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = SCRATCH_MAX};
 
 	json_name(json, "marker");
 	if (!recovery.marker.len && !recovery.unmarked.len) {
 		json_null(json);
 		return;
 	}
-	arena_init(&mem, SCRATCH_MAX);
 	json_open_object(json);
 	if (recovery.marker.len) {
 		json->out->is_spoiled |= !write_marked(json, recovery.marker, &operation->id, &mem);
@@ -62,5 +61,4 @@ void marker_member_json(struct json_writer *json, const struct store_operation *
 					   STR_ARG(recovery.unmarked)));
 	}
 	json_close_object(json);
-	arena_fini(&mem);
 }

@@ -87,13 +87,11 @@ static enum outcome shown_outcome(const struct store_attempt *attempt)
 
 static void write_note(struct json_writer *json, struct str note, struct str error_line)
 {
-	struct buf text;
+	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = INT32_MAX};
 
-	buf_init(&text, INT32_MAX);
 	if (error_line.len)
 		buf_printf(&text, "%.*s" ASK_ERROR_LINE "%.*s", STR_ARG(note), STR_ARG(error_line));
 	json_put_text(json, "note", text.len && !text.is_spoiled ? buf_str(&text) : note);
-	buf_fini(&text);
 }
 
 /* `delivered` is true or false where that is known; null says that no failure is. */
@@ -197,13 +195,12 @@ static void write_reason(struct json_writer *json, const struct store_operation 
 	const struct retry_after *wait = &operation->retry_after;
 	struct str reason = operation->reason;
 	char until[25];
-	struct buf text;
+	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = INT32_MAX};
 
 	if (operation->state != STATE_UNKNOWN || (!operation->probe_doubt.len && !wait->until_ms)) {
 		json_put_text(json, "reason", reason);
 		return;
 	}
-	buf_init(&text, INT32_MAX);
 	buf_append(&text, reason.at, reason.len - str_ends_with(reason, STR(".")));
 	if (operation->probe_doubt.len)
 		buf_printf(&text, "; the probe is inconclusive: %.*s",
@@ -213,7 +210,6 @@ static void write_reason(struct json_writer *json, const struct store_operation 
 		buf_printf(&text, "; the %s's Retry-After ends at %s",
 			   wait->is_of_probe ? "probe" : "write", until);
 	json_put_text(json, "reason", text.is_spoiled ? reason : buf_str(&text));
-	buf_fini(&text);
 }
 
 static void write_state(struct json_writer *json, const struct store_operation *operation,

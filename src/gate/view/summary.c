@@ -121,10 +121,9 @@ struct str summary_key_line(const struct action *action, struct str path,
 {
 	struct masked_path room;
 	struct str shown_path = mask_path(action, path, STR(PATH_MASK), &room), line;
-	struct buf text, shown;
+	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = SUMMARY_MAX};
+	[[gnu::cleanup(buf_fini)]] struct buf shown = {.max = SUMMARY_MAX};
 
-	buf_init(&text, SUMMARY_MAX);
-	buf_init(&shown, SUMMARY_MAX);
 	for (size_t i = 0; i < action->unique.count; i++) {
 		const struct rule_part *by = &action->unique.by[i];
 
@@ -136,8 +135,6 @@ struct str summary_key_line(const struct action *action, struct str path,
 	}
 	terminal_append(&shown, buf_str(&text));
 	line = arena_str(mem, buf_str(&shown));
-	buf_fini(&shown);
-	buf_fini(&text);
 	return line.at ? line : STR("");
 }
 
@@ -165,7 +162,7 @@ int summary_of(const struct action *action, struct str path, const struct json_v
 	struct summary summary = {.mem = mem};
 	struct str text = STR("");
 	struct business_key key = {.count = action->unique.count};
-	struct buf out;
+	[[gnu::cleanup(buf_fini)]] struct buf out = {.max = SUMMARY_MAX};
 
 	*out_json = STR("");
 	if ((action->summary.len || action->approval.summary.len) &&
@@ -175,7 +172,6 @@ int summary_of(const struct action *action, struct str path, const struct json_v
 		memcpy(key.parts, key_parts, key.count * sizeof(*key_parts));
 	else if (business_key_of(action, path, command, mem, &key) != 0)
 		return FAIL_MEMORY;
-	buf_init(&out, SUMMARY_MAX);
 	buf_init(&summary.value, SUMMARY_MAX);
 	json_writer_init(&summary.json, &out);
 	json_open_object(&summary.json);
@@ -199,7 +195,6 @@ int summary_of(const struct action *action, struct str path, const struct json_v
 	if (!out.is_spoiled && (text.len || summary.count || key.count))
 		*out_json = arena_str(mem, buf_str(&out));
 	buf_fini(&summary.value);
-	buf_fini(&out);
 	return out_json->at ? 0 : FAIL_MEMORY;
 }
 
@@ -243,19 +238,17 @@ bool summary_mask(struct str stored, struct str path, struct buf *out)
 	struct summary summary = {.path = path};
 	struct json_value *value;
 	struct json_error unused;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = (size_t)16 * SUMMARY_MAX};
 	int r;
 
 	buf_init(out, (size_t)2 * SUMMARY_MAX);
 	if (!stored.len)
 		return false;
-	arena_init(&mem, (size_t)16 * SUMMARY_MAX);
 	buf_init(&summary.value, SUMMARY_MAX);
 	json_writer_init(&summary.json, out);
 	r = json_read(stored, &json_limits_default, &mem, &value, &unused);
 	if (r == 0)
 		write_masked(&summary, STR(""), value, 0);
 	buf_fini(&summary.value);
-	arena_fini(&mem);
 	return r == 0 && !out->is_spoiled;
 }

@@ -121,13 +121,11 @@ static void add_members(struct summary *summary, struct str prefix, struct str c
 
 static void show_text(struct summary *summary, struct str name, struct str text)
 {
-	struct buf masked;
+	[[gnu::cleanup(buf_fini)]] struct buf masked = {.max = SUMMARY_MAX};
 
-	buf_init(&masked, SUMMARY_MAX);
 	mask_text(NULL, text, SUMMARY_VALUE_MAX, &masked);
 	if (json_is_utf8(name) && json_is_utf8(buf_str(&masked)))
 		show(summary, name, buf_str(&masked));
-	buf_fini(&masked);
 }
 
 static void add_parameters(struct summary *summary, struct str rest)

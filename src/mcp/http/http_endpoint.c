@@ -93,7 +93,7 @@ static void reject_overload(struct mcp_http *http)
 void mcp_http_collected(struct exchange *exchange, const struct http_refusal *refusal)
 {
 	struct mcp_http *http = exchange->owner;
-	struct editor editor;
+	[[gnu::cleanup(editor_fini)]] struct editor editor = EDITOR_EMPTY;
 	struct str error;
 
 	/* The session will copy the message. */
@@ -106,7 +106,6 @@ void mcp_http_collected(struct exchange *exchange, const struct http_refusal *re
 		mcp_http_reject(http, refusal->status, RPC_INVALID_REQUEST, refusal->detail);
 		return;
 	}
-	editor_init(&editor);
 	error = read_message(http, &editor);
 	if (editor.has_failed)
 		mcp_http_reject(http, 413, RPC_INVALID_REQUEST,
@@ -118,7 +117,6 @@ void mcp_http_collected(struct exchange *exchange, const struct http_refusal *re
 				"This protocol version has no initialize.");
 	else
 		mcp_http_hand_over(http);
-	editor_fini(&editor);
 }
 
 static size_t body_limit(const struct mcp_http *http)

@@ -189,11 +189,10 @@ void mcp_http_dispatch(struct mcp_http *http)
 {
 	struct mcp_session *session = find_session(http);
 	struct str error = {0};
-	struct editor editor;
+	[[gnu::cleanup(editor_fini)]] struct editor editor = EDITOR_EMPTY;
 
 	if (!session)
 		return;
-	editor_init(&editor);
 	if (is_request(http)) {
 		error = mcp_session_request(session, &editor, &http->message, http);
 	} else if (http->message.text.len) {
@@ -206,5 +205,4 @@ void mcp_http_dispatch(struct mcp_http *http)
 	}
 	if (error.len)
 		mcp_http_fail(http, 200, error);
-	editor_fini(&editor);
 }

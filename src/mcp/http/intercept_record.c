@@ -55,16 +55,14 @@ static void end_calls(struct tap *tap, const int64_t *id, struct recorded_result
 static void read_response(struct tap *tap, struct str text)
 {
 	struct mcp_message response;
-	struct editor editor;
+	[[gnu::cleanup(editor_fini)]] struct editor editor = EDITOR_EMPTY;
 
-	editor_init(&editor);
 	text = mcp_mask(&editor, tap->generation, tap->exchange->upstream, text, MASK_JSON_STRINGS);
 	if (!editor.has_failed && mcp_message_split(text, &response) && !response.method.len)
 		end_calls(
 			tap, &(int64_t){hash_to_int(mcp_id_key(&editor, response.id))},
 			mcp_record_result(tap->session, &editor, &response, SENDING_ANSWERED, NULL),
 			on_recorded);
-	editor_fini(&editor);
 }
 
 static void on_message(void *tap, struct str text)

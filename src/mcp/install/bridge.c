@@ -8,19 +8,17 @@
 
 bool rewrite_url_is_plain(struct str text)
 {
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = INT32_MAX};
 	struct str segment;
 	struct url url;
 	bool is_plain;
 
-	arena_init(&mem, INT32_MAX);
 	is_plain =
 		(str_starts_with(text, STR("https://")) || str_starts_with(text, STR("http://"))) &&
 		str_span(text, REMOTE_HEADER_BYTES ".:/[]") == text.len &&
 		url_read(text, URL_KEEPS_DOTS, &mem, &url);
 	while (is_plain && str_split(&url.path, '/', &segment))
 		is_plain = !segment.len || name_is_among(segment, "mcp sse api v1 v2 v3 v4");
-	arena_fini(&mem);
 	return is_plain;
 }
 

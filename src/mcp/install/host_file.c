@@ -138,10 +138,9 @@ void host_files_find(bool adds_named,
 {
 	static const struct host_location named = {.directory = HOST_MARKS, .pattern = "*"};
 	size_t count = sizeof(locations) / sizeof(locations[0]);
-	struct buf pattern, seen;
+	[[gnu::cleanup(buf_fini)]] struct buf pattern = {.max = PATH_MAX};
+	[[gnu::cleanup(buf_fini)]] struct buf seen = {.max = FOUND_MAX * sizeof(struct stat)};
 
-	buf_init(&pattern, PATH_MAX);
-	buf_init(&seen, FOUND_MAX * sizeof(struct stat));
 	for (size_t i = 0; i < count + adds_named; i++) {
 		const struct host_location *location = i < count ? &locations[i] : &named;
 		glob_t paths;
@@ -164,8 +163,6 @@ void host_files_find(bool adds_named,
 		}
 		globfree(&paths);
 	}
-	buf_fini(&pattern);
-	buf_fini(&seen);
 }
 
 void host_file_place(const char *path, struct host_place *out)

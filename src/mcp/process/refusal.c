@@ -54,17 +54,15 @@ static void on_line(void *owner, struct str line, bool is_cut)
 {
 	struct refusal *refusal = owner;
 	struct mcp_message request;
-	struct editor editor;
+	[[gnu::cleanup(editor_fini)]] struct editor editor = EDITOR_EMPTY;
 
 	if (is_cut || !mcp_message_split(line, &request) || !request.method.len || !request.id.len)
 		return;
-	editor_init(&editor);
 	line = mcp_response(
 		&editor, request.id, "error",
 		mcp_error(&editor, RPC_INTERNAL_ERROR, editor_copy(&editor, refusal->text).at));
 	if (!editor.has_failed)
 		dprintf(STDOUT_FILENO, "%.*s\n", STR_ARG(line));
-	editor_fini(&editor);
 	refusal->is_done |= span_is(request.method, "initialize");
 }
 

@@ -246,12 +246,10 @@ static void read_page(struct mcp_session *session, struct editor *editor, struct
 
 static void on_page(struct mcp_rpc *rpc, enum sending sending, const struct mcp_message *response)
 {
-	struct editor editor;
+	[[gnu::cleanup(editor_fini)]] struct editor editor = EDITOR_EMPTY;
 
-	editor_init(&editor);
 	read_page(list_entry(rpc, struct mcp_session, catalog.rpc), &editor,
 		  response ? response->result : STR(""));
-	editor_fini(&editor);
 }
 
 void mcp_catalog_invalidate(struct mcp_session *session, struct editor *editor)
@@ -301,17 +299,13 @@ void mcp_catalog_fini(struct mcp_catalog *catalog)
 
 bool mcp_call_names_other_task(const struct mcp_call *call)
 {
-	struct editor scratch;
+	[[gnu::cleanup(editor_fini)]] struct editor scratch = EDITOR_EMPTY;
 	struct str task;
-	bool is_other;
 
 	if (!call->caller.task.len || !call->message.params.len)
 		return false;
-	editor_init(&scratch);
 	task = span_text(&scratch, SPAN_AT(call->message.params, "_meta", "io.counterfoil/task"));
-	is_other = !caller_may_name(&call->caller, task);
-	editor_fini(&scratch);
-	return is_other;
+	return !caller_may_name(&call->caller, task);
 }
 
 const char *mcp_tools_check_caller(const struct mcp_call *call)

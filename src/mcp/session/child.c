@@ -158,9 +158,9 @@ static const char *run(struct mcp_session *session, const struct buf *command,
 const char *mcp_child_start(struct mcp_session *session, const struct settings_mcp_server *server)
 {
 	const char *why = "A secret in the server's env is not set. Run counterfoil secret set.";
-	struct buf command, variables;
+	[[gnu::cleanup(buf_fini)]] struct buf command = {.max = STRINGS_SIZE};
+	struct buf variables;
 
-	buf_init(&command, STRINGS_SIZE);
 	buf_init(&variables, STRINGS_SIZE);
 	(void)buf_reserve(&variables, STRINGS_SIZE); /* growing would leave copies of secrets */
 	add_string(&command, STR(MCP_SUPERVISOR_NAME));
@@ -170,7 +170,6 @@ const char *mcp_child_start(struct mcp_session *session, const struct settings_m
 		why = run(session, &command, &variables);
 	if (why)
 		buf_fini_wiped(&session->secrets);
-	buf_fini(&command);
 	buf_fini_wiped(&variables);
 	return why;
 }

@@ -108,7 +108,7 @@ static bool charge_output(struct mcp_http *http, size_t bytes)
 static void write_event(struct mcp_http *http, struct str line)
 {
 	struct exchange *exchange = http->exchange;
-	struct buf text;
+	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = BODY_MAX};
 
 	if (exchange->is_ended)
 		return;
@@ -120,7 +120,6 @@ static void write_event(struct mcp_http *http, struct str line)
 						 "text/event-stream\r\nX-Accel-Buffering: no\r\n")),
 			       EXCHANGE_UNKNOWN_LENGTH);
 	}
-	buf_init(&text, BODY_MAX);
 	buf_append_str(&text, line.len ? STR("event: message\ndata: ") : STR(":"));
 	buf_append_str(&text, line);
 	buf_append_str(&text, STR("\n\n"));
@@ -135,7 +134,6 @@ static void write_event(struct mcp_http *http, struct str line)
 		http->backlog =
 			exchange_write(exchange, buf_str(&text)) ? 0 : http->backlog + text.len;
 	charge_output(http, 0);
-	buf_fini(&text);
 }
 
 static void on_keep_alive(struct loop_timer *timer)
@@ -233,23 +231,19 @@ void mcp_http_end(struct mcp_http *http)
 void mcp_http_fail(struct mcp_http *http, int status, struct str error)
 {
 	struct str id = http->message.id, line;
-	struct editor editor;
+	[[gnu::cleanup(editor_fini)]] struct editor editor = EDITOR_EMPTY;
 
-	editor_init(&editor);
 	if (!http->message.method.len || !mcp_id_key(&editor, id).len)
 		id = STR("");
 	line = mcp_response(&editor, id, "error", error);
 	mcp_http_finish(http, editor.has_failed ? 0 : status, line);
-	editor_fini(&editor);
 }
 
 void mcp_http_reject(struct mcp_http *http, int status, int code, const char *why)
 {
-	struct editor editor;
+	[[gnu::cleanup(editor_fini)]] struct editor editor = EDITOR_EMPTY;
 
-	editor_init(&editor);
 	mcp_http_fail(http, status, mcp_error(&editor, code, why));
-	editor_fini(&editor);
 }
 
 void mcp_http_acknowledge(struct mcp_http *http, bool is_forwarded)

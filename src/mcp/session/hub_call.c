@@ -15,7 +15,7 @@ static void on_initialized(struct mcp_rpc *rpc, enum sending sending,
 			   const struct mcp_message *response)
 {
 	struct mcp_session *session = list_entry(rpc, struct mcp_session, handshake);
-	struct editor editor;
+	[[gnu::cleanup(editor_fini)]] struct editor editor = EDITOR_EMPTY;
 
 	if (!response) {
 		mcp_session_end(session, false);
@@ -25,10 +25,8 @@ static void on_initialized(struct mcp_rpc *rpc, enum sending sending,
 	session->is_modern = response->error.len > 0;
 	if (session->is_modern)
 		return;
-	editor_init(&editor);
 	snprintf(session->version, sizeof(session->version), "%s",
 		 span_text(&editor, SPAN_AT(response->result, "protocolVersion")).at);
-	editor_fini(&editor);
 	mcp_server_notify(session, str_from(initialized), NULL);
 }
 
@@ -107,11 +105,10 @@ void mcp_hub_call_review(struct mcp_rpc *rpc)
 {
 	struct mcp_session *session = rpc->session;
 	struct str params = buf_str(&rpc->held), line;
-	struct editor editor;
+	[[gnu::cleanup(editor_fini)]] struct editor editor = EDITOR_EMPTY;
 
 	if (!session->is_ready || session->unacknowledged)
 		return;
-	editor_init(&editor);
 	if (rpc->envelope ? rpc->envelope->is_modern : session->is_modern)
 		params = add_meta(&editor, params);
 	if (!rpc->has_listed && session->is_pooled && !session->run)
@@ -126,5 +123,4 @@ void mcp_hub_call_review(struct mcp_rpc *rpc)
 			mcp_rpc_write(rpc, line);
 		buf_fini(&rpc->held);
 	}
-	editor_fini(&editor);
 }

@@ -237,9 +237,8 @@ static bool send_to_client(const struct mcp_rpc *origin, struct str line)
 
 void mcp_intercepted_relay(struct mcp_rpc *origin, const struct mcp_message *message)
 {
-	struct editor editor;
+	[[gnu::cleanup(editor_fini)]] struct editor editor = EDITOR_EMPTY;
 
-	editor_init(&editor);
 	if (span_is(message->method, "notifications/progress")) {
 		mcp_waiters_send_progress(origin, message->text);
 	} else if (send_to_client(origin, message->text)) {
@@ -250,7 +249,6 @@ void mcp_intercepted_relay(struct mcp_rpc *origin, const struct mcp_message *mes
 		mcp_server_reply(origin->session, origin, message->id,
 				 span_is(message->method, "ping") ? NULL : MCP_DISCONNECTED);
 	}
-	editor_fini(&editor);
 }
 
 void mcp_intercepted_head(struct mcp_http *http, const struct settings *settings,

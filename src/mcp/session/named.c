@@ -48,7 +48,7 @@ void mcp_named_check_tools(struct mcp_session *session, struct editor *editor, s
 {
 	struct span_cursor tool = {.rest = SPAN_AT(result, "tools")};
 	const struct settings *settings = mcp_settings(session);
-	struct buf notice;
+	[[gnu::cleanup(buf_fini)]] struct buf notice = {.max = MCP_NOTICE_SIZE};
 
 	remember_tools(session, editor, result);
 	if (session->is_pooled || !span_opens(tool.rest, '['))
@@ -59,10 +59,8 @@ void mcp_named_check_tools(struct mcp_session *session, struct editor *editor, s
 					 span_text(editor, SPAN_AT(tool.value, "name")));
 	if (span_text(editor, SPAN_AT(result, "nextCursor")).len)
 		return;
-	buf_init(&notice, MCP_NOTICE_SIZE);
 	mcp_write_unmatched(settings, session->hello.name, session->matched_actions, &notice);
 	if (notice.len)
 		send(session->control_fd, notice.at, notice.len, MSG_NOSIGNAL | MSG_DONTWAIT);
-	buf_fini(&notice);
 	session->matched_actions = UINT64_MAX;
 }

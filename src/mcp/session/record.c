@@ -48,10 +48,9 @@ static void hash_content(struct mcp_call *call, struct recorded_write *write)
 {
 	struct str arguments = SPAN_AT(call->message.params, "arguments");
 	struct str key = mcp_write_given_key(call);
-	struct editor scratch;
+	[[gnu::cleanup(editor_fini)]] struct editor scratch = EDITOR_EMPTY;
 	struct hasher hasher;
 
-	editor_init(&scratch);
 	hasher = hasher_of(call->caller.account);
 	hasher_add_part(&hasher, write->path);
 	hasher_add_part(&hasher, key_is_generated(key) || key_is_hex(key) ? STR("") : key);
@@ -59,7 +58,6 @@ static void hash_content(struct mcp_call *call, struct recorded_write *write)
 							     : call->session->hello.server));
 	hasher_add_number(&hasher, mcp_similar_digest(&scratch, arguments));
 	hasher_end(&hasher, &write->content);
-	editor_fini(&scratch);
 }
 
 /* A local call is counted and listed at once, because its run may end before it does. */

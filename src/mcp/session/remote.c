@@ -97,16 +97,12 @@ bool mcp_remote_excuse_timeout(struct mcp_fetch *fetch)
 static bool is_response(const struct mcp_fetch *fetch, const struct mcp_message *message)
 {
 	int status = fetch->call.answer.status;
-	struct editor editor;
-	bool has_id;
+	[[gnu::cleanup(editor_fini)]] struct editor editor = EDITOR_EMPTY;
 
 	if (status >= 300)
 		return message->error.len && fetch->kind == FETCH_REQUEST && status >= 400 &&
 		       status < 500 && !fetch->session->is_lost;
-	editor_init(&editor);
-	has_id = str_equal(mcp_id_key(&editor, message->id), fetch->rpc->id_key);
-	editor_fini(&editor);
-	return has_id;
+	return str_equal(mcp_id_key(&editor, message->id), fetch->rpc->id_key);
 }
 
 /* The intercepted request that this one forwards, while its client is there; or NULL. */
@@ -120,15 +116,13 @@ static struct mcp_http *own_post(const struct mcp_fetch *fetch)
 static void relay_status(const struct mcp_fetch *fetch)
 {
 	struct mcp_http *http = own_post(fetch);
-	struct editor editor;
+	[[gnu::cleanup(editor_fini)]] struct editor editor = EDITOR_EMPTY;
 
 	if (!http)
 		return;
-	editor_init(&editor);
 	http->relayed.status = fetch->call.answer.status;
 	buf_append_str(&http->relayed.body, mcp_mask(&editor, fetch->generation, fetch->upstream,
 						     buf_str(&fetch->response), MASK_ANYWHERE));
-	editor_fini(&editor);
 }
 
 static void route_message(struct mcp_fetch *fetch, struct str text)
@@ -153,13 +147,11 @@ static void route_message(struct mcp_fetch *fetch, struct str text)
 static void on_message(void *owner, struct str text)
 {
 	struct mcp_fetch *fetch = owner;
-	struct editor editor;
+	[[gnu::cleanup(editor_fini)]] struct editor editor = EDITOR_EMPTY;
 
-	editor_init(&editor);
 	text = mcp_mask(&editor, fetch->generation, fetch->upstream, text, MASK_JSON_STRINGS);
 	if (!editor.has_failed)
 		route_message(fetch, text);
-	editor_fini(&editor);
 }
 
 static void on_head(struct call *call)
@@ -451,9 +443,8 @@ static struct mcp_fetch *new_fetch(struct mcp_session *session, struct mcp_envel
 
 static void mirror_body(struct mcp_fetch *fetch, const struct mcp_message *request)
 {
-	struct editor editor;
+	[[gnu::cleanup(editor_fini)]] struct editor editor = EDITOR_EMPTY;
 
-	editor_init(&editor);
 	mcp_headers_write(&editor, request, &fetch->headers);
 	if (fetch->rpc && fetch->rpc->call)
 		buf_append_str(&fetch->headers, fetch->rpc->call->param_headers);
@@ -464,7 +455,6 @@ static void mirror_body(struct mcp_fetch *fetch, const struct mcp_message *reque
 					   span_text(&editor, SPAN_AT(request->params, "name"))),
 			SPAN_AT(request->params, "arguments"), &fetch->headers);
 	fetch->headers.is_spoiled |= editor.has_failed;
-	editor_fini(&editor);
 }
 
 static void write_headers(struct mcp_fetch *fetch, const struct mcp_message *message)

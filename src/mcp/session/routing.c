@@ -70,17 +70,15 @@ static bool relay_to_stream(struct mcp_session *session, const struct mcp_messag
 void mcp_server_reply(struct mcp_session *session, const struct mcp_rpc *origin, struct str id,
 		      const char *error)
 {
-	struct editor editor;
+	[[gnu::cleanup(editor_fini)]] struct editor editor = EDITOR_EMPTY;
 	struct str reply;
 
-	editor_init(&editor);
 	reply = error ? mcp_error(&editor, RPC_INTERNAL_ERROR, error) : STR("{}");
 	reply = mcp_response(&editor, id, error ? "error" : "result", reply);
 	if (!editor.has_failed && origin)
 		mcp_remote_notify(origin, reply);
 	else if (!editor.has_failed)
 		mcp_server_notify(session, reply, NULL);
-	editor_fini(&editor);
 }
 
 static void remember_request(struct mcp_session *session, struct str key)
@@ -155,9 +153,8 @@ void mcp_server_relay(struct mcp_session *session, const struct mcp_message *mes
 		      const struct mcp_rpc *origin)
 {
 	bool is_relayed = false;
-	struct editor editor;
+	[[gnu::cleanup(editor_fini)]] struct editor editor = EDITOR_EMPTY;
 
-	editor_init(&editor);
 	if (span_is(message->method, "notifications/tools/list_changed") && !session->is_ended)
 		mcp_catalog_invalidate(session, &editor);
 	if (!message->id.len && span_is(message->method, "notifications/progress"))
@@ -177,5 +174,4 @@ void mcp_server_relay(struct mcp_session *session, const struct mcp_message *mes
 		mcp_server_forget_request(session, &editor, SPAN_AT(message->params, "requestId"));
 	if (message->id.len && is_relayed && !span_is(message->method, "ping"))
 		note_question(session, origin);
-	editor_fini(&editor);
 }

@@ -77,14 +77,12 @@ static void note_arguments(struct mcp_rpc *rpc, struct str line)
 {
 	struct buf *out = &rpc->enclosing.arguments;
 	const struct json_value *arguments;
-	struct editor scratch;
+	[[gnu::cleanup(editor_fini)]] struct editor scratch = EDITOR_EMPTY;
 
-	editor_init(&scratch);
 	arguments = span_parse(&scratch, SPAN_AT(line, "params", "arguments"));
 	if (!arguments || json_canonical(arguments, &scratch.mem, out) != 0 ||
 	    !enclosing_call_index(&rpc->enclosing))
 		enclosing_call_drop_arguments(&rpc->enclosing);
-	editor_fini(&scratch);
 }
 
 void mcp_rpc_begin(struct mcp_session *session, struct mcp_rpc *rpc, int64_t timeout_ms)
@@ -156,11 +154,10 @@ void mcp_rpc_write(struct mcp_rpc *rpc, struct str line)
 {
 	struct mcp_session *session = rpc->session;
 	const struct gate_tap *tap = session->hub->worker->gate->tap;
-	struct editor editor;
+	[[gnu::cleanup(editor_fini)]] struct editor editor = EDITOR_EMPTY;
 
 	if (rpc->enclosing.run.len && !rpc->enclosing.arguments.len)
 		note_arguments(rpc, line);
-	editor_init(&editor);
 	if (rpc->id_key.at == rpc->id)
 		line = span_put(&editor, line, SPAN_PATH("id"), rpc->id_key);
 	line = note_progress_token(rpc, &editor, line);
@@ -172,7 +169,6 @@ void mcp_rpc_write(struct mcp_rpc *rpc, struct str line)
 		else
 			mcp_server_send(session, line, &rpc->ticket);
 	}
-	editor_fini(&editor);
 }
 
 void mcp_rpc_drop(struct mcp_rpc *rpc)

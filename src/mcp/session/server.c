@@ -54,7 +54,7 @@ enum {
 /* Logs the first lines of a server's stderr, and of its output that is not JSON-RPC. */
 static void log_output(struct mcp_session *session, const char *event, struct str text)
 {
-	struct editor editor;
+	[[gnu::cleanup(editor_fini)]] struct editor editor = EDITOR_EMPTY;
 	struct log_line line;
 
 	session->recent_lines++;
@@ -62,13 +62,11 @@ static void log_output(struct mcp_session *session, const char *event, struct st
 	if (session->junk_lines == JUNK_LINES_MAX)
 		return;
 	session->junk_lines++;
-	editor_init(&editor);
 	text = mcp_mask_child(&editor, session, text, MASK_ANYWHERE);
 	log_begin(&line, session->loop->log, LOG_WARNING, event);
 	log_text(&line, "server", session->hello.name);
 	log_str(&line, "line", str_cut(text, JUNK_BYTES_MAX));
 	log_end(&line);
-	editor_fini(&editor);
 }
 
 static void log_junk(struct mcp_session *session, struct str text)
@@ -87,9 +85,8 @@ static void on_cut_line(struct mcp_session *session)
 	bool is_refused = session->server.framer.is_refused;
 	struct mcp_rpc *rpc = NULL;
 	struct mcp_message message;
-	struct editor editor;
+	[[gnu::cleanup(editor_fini)]] struct editor editor = EDITOR_EMPTY;
 
-	editor_init(&editor);
 	log_junk(session, is_refused ? STR("(beyond limits.memory)") : STR("(larger than 32 MiB)"));
 	mcp_message_split_cut(&session->server.framer, &message);
 	if (!message.method.len)
@@ -102,7 +99,6 @@ static void on_cut_line(struct mcp_session *session)
 		mcp_rpc_fail(rpc, SENDING_UNCLEAR,
 			     is_refused ? MCP_RESPONSE_DROPPED
 					: "The server's response is larger than 32 MiB.");
-	editor_fini(&editor);
 }
 
 static void on_line(void *owner, struct str line, bool is_cut)
@@ -111,9 +107,8 @@ static void on_line(void *owner, struct str line, bool is_cut)
 	struct mcp_rpc *rpc = NULL;
 	struct str masked = line;
 	struct mcp_message message;
-	struct editor editor;
+	[[gnu::cleanup(editor_fini)]] struct editor editor = EDITOR_EMPTY;
 
-	editor_init(&editor);
 	if (!is_cut)
 		masked = mcp_mask_child(&editor, session, line, MASK_JSON_STRINGS);
 	if (is_cut || editor.has_failed) {
@@ -132,7 +127,6 @@ static void on_line(void *owner, struct str line, bool is_cut)
 	if (rpc && !mcp_bridge_fail_unsent(rpc, &editor, &message) &&
 	    (!rpc->tapped || session->hub->worker->gate->tap->after_tool(rpc, &message)))
 		mcp_rpc_finish(rpc, SENDING_ANSWERED, &message);
-	editor_fini(&editor);
 	loop_soon(session->loop, &session->review);
 }
 

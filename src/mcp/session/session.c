@@ -388,9 +388,8 @@ static void on_client_line(void *owner, struct str line, bool is_cut)
 	int code = RPC_INVALID_REQUEST;
 	struct mcp_message message;
 	struct str error = {0};
-	struct editor editor;
+	[[gnu::cleanup(editor_fini)]] struct editor editor = EDITOR_EMPTY;
 
-	editor_init(&editor);
 	if (is_cut)
 		mcp_message_split_cut(&session->client.framer, &message);
 	else
@@ -421,7 +420,6 @@ static void on_client_line(void *owner, struct str line, bool is_cut)
 			session, &editor,
 			mcp_response(&editor, has_id ? message.id : STR(""), "error", error));
 	}
-	editor_fini(&editor);
 	loop_soon(session->loop, &session->review);
 }
 

@@ -156,16 +156,14 @@ static struct str description_of(struct editor *editor, const struct action *act
 
 static void write_action(struct json_writer *json, const struct action *action)
 {
-	struct editor editor;
+	[[gnu::cleanup(editor_fini)]] struct editor editor = EDITOR_EMPTY;
 	struct str tool;
 
-	editor_init(&editor);
 	tool = span_put(&editor, STR(""), SPAN_PATH("name"), span_quote(&editor, action->own_tool));
 	tool = span_put(&editor, tool, SPAN_PATH("description"), description_of(&editor, action));
 	tool = span_put(&editor, tool, SPAN_PATH("inputSchema"), schema_of(&editor, action));
 	json_raw(json, tool);
 	json->out->is_spoiled |= editor.has_failed;
-	editor_fini(&editor);
 }
 
 static struct str request_definition(struct mcp_call *call)

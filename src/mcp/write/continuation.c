@@ -26,19 +26,17 @@ static struct str issue_state(struct mcp_call *write)
 	char id[OPERATION_ID_TEXT + 1], plain[PLAIN_SIZE], text[2 * SEALED_SIZE] = "";
 	bool has_key = !policy_has_business_key(&write->request->policy);
 	struct str key = has_key ? write->request->token : STR("");
-	struct buf sealed;
+	[[gnu::cleanup(buf_fini)]] struct buf sealed = {.max = SEALED_SIZE};
 
 	operation_id_write(&write->request->result.id, id);
 	snprintf(plain, sizeof(plain), "%s %u%s%.*s", id, write->round, has_key ? " " : "",
 		 STR_ARG(key));
-	buf_init(&sealed, SEALED_SIZE);
 	vault_seal(write->request->worker->gate->vault, place_of(write), str_from(plain), &sealed);
 	if (sealed.is_spoiled)
 		write->editor.has_failed = true;
 	else
 		sodium_bin2base64(text, sizeof(text), (const uint8_t *)sealed.at, sealed.len,
 				  sodium_base64_VARIANT_URLSAFE_NO_PADDING);
-	buf_fini(&sealed);
 	return span_quote(&write->editor, str_from(text));
 }
 
@@ -69,14 +67,10 @@ static bool open_state(const struct mcp_call *call, struct editor *editor, struc
 
 bool mcp_continuation_is_own(const struct mcp_call *call)
 {
-	struct editor editor;
+	[[gnu::cleanup(editor_fini)]] struct editor editor = EDITOR_EMPTY;
 	struct str unused;
-	bool is_own;
 
-	editor_init(&editor);
-	is_own = open_state(call, &editor, &unused);
-	editor_fini(&editor);
-	return is_own;
+	return open_state(call, &editor, &unused);
 }
 
 bool mcp_continuation_read(struct mcp_call *call)

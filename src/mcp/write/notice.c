@@ -134,20 +134,16 @@ static struct str as_error(struct mcp_call *call, struct str result, struct str 
 static bool fits_schema(struct mcp_call *call, struct str structured)
 {
 	unsigned flags = mcp_catalog_flags(call->session, call->tool);
-	struct editor scratch;
-	bool fits;
+	[[gnu::cleanup(editor_fini)]] struct editor scratch = EDITOR_EMPTY;
 
 	if (flags == TOOL_UNLISTED)
 		return call->session->catalog.state != CATALOG_OVERDUE &&
 		       call->session->catalog.state != CATALOG_LOADING;
 	if (!(flags & TOOL_HAS_OUTPUT_SCHEMA))
 		return true;
-	editor_init(&scratch);
-	fits = mcp_schema_accepts_member(
+	return mcp_schema_accepts_member(
 		span_parse(&scratch, mcp_catalog_output_schema(call->session, call->tool)),
 		span_parse(&scratch, structured), STR(NOTICE_FIELD));
-	editor_fini(&scratch);
-	return fits;
 }
 
 static struct str tell_model(struct mcp_call *call, struct str result, struct str stored)

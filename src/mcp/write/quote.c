@@ -122,14 +122,12 @@ static void append_response(struct quote *quote, struct str response)
 
 struct str mcp_quote(struct editor *editor, struct str response)
 {
-	struct editor scratch;
+	[[gnu::cleanup(editor_fini)]] struct editor scratch = EDITOR_EMPTY;
 	struct quote quote = {.editor = &scratch};
 
-	editor_init(&scratch);
 	buf_init(&quote.text, MCP_QUOTE_MAX + NOTE_MAX);
 	append_response(&quote, response);
 	if (quote.is_cut)
 		buf_append_str(&quote.text, STR(" [the rest is omitted]"));
-	editor_fini(&scratch);
 	return editor_take(editor, &quote.text);
 }

@@ -56,9 +56,8 @@ static void write_approval(struct buf *out, struct mcp_call *call, const char *i
 					     : NULL;
 	struct str time = wording_fetch_time(request), error = STR("");
 	char earlier_id[OPERATION_ID_TEXT + 1];
-	struct buf rest;
+	[[gnu::cleanup(buf_fini)]] struct buf rest = {.max = TEXT_MAX};
 
-	buf_init(&rest, TEXT_MAX);
 	buf_printf(&rest,
 		   " Counterfoil: approval-pending.\nDo not approve it yourself. "
 		   "Ask the user to run: counterfoil approve %s",
@@ -84,7 +83,6 @@ static void write_approval(struct buf *out, struct mcp_call *call, const char *i
 	add_if_it_fits(out, STR("Once approved, it is sent."), rest.len);
 	buf_printf(out, "%.*s%.*s", STR_ARG(buf_str(&rest)), STR_ARG(error));
 	out->is_spoiled |= rest.is_spoiled;
-	buf_fini(&rest);
 }
 
 static struct str first_line(struct str text)

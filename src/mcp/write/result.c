@@ -305,14 +305,12 @@ static bool send_own_response(struct mcp_call *call, const struct request_result
 static struct str structured_finding(struct mcp_call *call, struct str found)
 {
 	struct str schema = mcp_catalog_output_schema(call->session, call->tool);
-	struct editor scratch;
+	[[gnu::cleanup(editor_fini)]] struct editor scratch = EDITOR_EMPTY;
 
 	if (SPAN_AT(found, "structuredContent").len)
 		found = SPAN_AT(found, "structuredContent");
-	editor_init(&scratch);
 	if (!mcp_schema_accepts(span_parse(&scratch, schema), span_parse(&scratch, found)))
 		found = STR("");
-	editor_fini(&scratch);
 	return found;
 }
 

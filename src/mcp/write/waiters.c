@@ -43,16 +43,14 @@ static void restart_wait(struct mcp_call *call)
 
 void mcp_call_send_progress(struct mcp_call *call, struct str notification, struct str token)
 {
-	struct editor editor;
+	[[gnu::cleanup(editor_fini)]] struct editor editor = EDITOR_EMPTY;
 	struct str line;
 
-	editor_init(&editor);
 	line = span_put(&editor, notification, SPAN_PATH("params", "progressToken"), token);
 	if (!call->session->is_pooled)
 		mcp_session_send(call->session, &editor, line);
 	else if (!editor.has_failed && !mcp_http_event(call->http, line))
 		mcp_http_event(call->session->stream, line);
-	editor_fini(&editor);
 }
 
 /* A call without a token hears nothing, so its host's timeout runs on and its wait must, too. */

@@ -36,9 +36,8 @@ static bool write_ca(struct central *central, struct buf *out)
 
 static void respond_ca(struct central *central, struct exchange *exchange)
 {
-	struct buf pem;
+	[[gnu::cleanup(buf_fini)]] struct buf pem = {.max = BODY_MAX};
 
-	buf_init(&pem, BODY_MAX);
 	if (write_ca(central, &pem))
 		exchange_answer(
 			exchange, 200,
@@ -46,7 +45,6 @@ static void respond_ca(struct central *central, struct exchange *exchange)
 			buf_str(&pem));
 	else
 		respond_error(exchange, 503, AUTHORITY_MISSING);
-	buf_fini(&pem);
 }
 
 static void write_host(struct json_writer *json, struct host host, uint16_t usual_port)
@@ -105,10 +103,9 @@ static void respond_setup(struct central *central, struct exchange *exchange,
 			  const struct central_agent *agent)
 {
 	struct json_writer json;
-	struct buf pem, body;
+	[[gnu::cleanup(buf_fini)]] struct buf pem = {.max = BODY_MAX};
+	[[gnu::cleanup(buf_fini)]] struct buf body = {.max = BODY_MAX};
 
-	buf_init(&pem, BODY_MAX);
-	buf_init(&body, BODY_MAX);
 	if (write_ca(central, &pem)) {
 		json_writer_init(&json, &body);
 		json_open_object(&json);
@@ -125,8 +122,6 @@ static void respond_setup(struct central *central, struct exchange *exchange,
 	} else {
 		respond_error(exchange, 503, AUTHORITY_MISSING);
 	}
-	buf_fini(&pem);
-	buf_fini(&body);
 }
 
 /* The resource of `counterfoil run --gateway`. */

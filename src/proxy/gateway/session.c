@@ -66,18 +66,15 @@ static void continue_recount(struct run_session *session, const struct store_com
 
 static void save_report(struct run_session *session)
 {
-	struct buf json, replays;
+	[[gnu::cleanup(buf_fini)]] struct buf json = {.max = STORE_DOCUMENT_VALUE_MAX};
+	[[gnu::cleanup(buf_fini)]] struct buf replays = {.max = STORE_DOCUMENT_VALUE_MAX};
 
-	buf_init(&json, STORE_DOCUMENT_VALUE_MAX);
-	buf_init(&replays, STORE_DOCUMENT_VALUE_MAX);
 	run_report_json(&session->shared->report, session->facts.id, session->has_ended, &json,
 			&replays);
 	if (session->record)
 		session->record->has_jobs = session->shared->has_jobs;
 	if (session->record && !json.is_spoiled && !replays.is_spoiled)
 		run_record_report(session->record, buf_str(&json), buf_str(&replays));
-	buf_fini(&replays);
-	buf_fini(&json);
 }
 
 static enum task_age age_of(const struct store_list *list, struct str run)

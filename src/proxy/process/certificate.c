@@ -70,19 +70,16 @@ bool certificate_issue(struct run_shared *shared, struct buf *out_pem)
 {
 	const struct x509_subject subject = {"counterfoil run", shared->id};
 	struct x509_pair ca = {0}, leaf = {0};
-	struct buf names, constraints;
+	[[gnu::cleanup(buf_fini)]] struct buf names = {.max = NAMES_MAX};
+	[[gnu::cleanup(buf_fini)]] struct buf constraints = {.max = NAMES_MAX};
 	bool is_done;
 
-	buf_init(&names, NAMES_MAX);
-	buf_init(&constraints, NAMES_MAX);
 	write_names(shared, &names, &constraints);
 	is_done = !names.is_spoiled && !constraints.is_spoiled &&
 		  x509_make_ca(subject, X509_LEAF_DAYS, constraints.at, &ca) &&
 		  x509_make_leaf(&ca, subject, names.at, &leaf) &&
 		  export_identity(leaf.certificate, leaf.key, &shared->identity) &&
 		  x509_write_certificate(ca.certificate, out_pem);
-	buf_fini(&names);
-	buf_fini(&constraints);
 	x509_pair_fini(&leaf);
 	x509_pair_fini(&ca);
 	return is_done;

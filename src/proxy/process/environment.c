@@ -104,12 +104,11 @@ static int write_file(struct environment *environment, const char *variable, str
 {
 	struct str path = file_path(environment, variable ? variable : USUAL_FILE);
 	int fd = run_files_add(&environment->files, path.at, 0644);
-	struct buf roots;
+	[[gnu::cleanup(buf_fini)]] struct buf roots = {.max = ROOTS_MAX};
 	bool is_done;
 
 	if (fd < 0)
 		return -1;
-	buf_init(&roots, ROOTS_MAX);
 	if (!variable)
 		roots_add_usual(&roots);
 	else if (environment_is_set(variable))
@@ -117,7 +116,6 @@ static int write_file(struct environment *environment, const char *variable, str
 	else
 		roots_add_users(&roots);
 	is_done = file_write_all(fd, buf_str(&roots)) && file_write_all(fd, ca_pem);
-	buf_fini(&roots);
 	return is_done ? fd : -1;
 }
 
@@ -181,16 +179,12 @@ static bool put_wget(struct environment *environment)
 
 static bool write_java_roots(struct environment *environment, struct str ca_pem)
 {
-	struct buf store;
-	bool is_done;
+	[[gnu::cleanup(buf_fini)]] struct buf store = {.max = ROOTS_MAX};
 
-	buf_init(&store, ROOTS_MAX);
 	buf_append_str(&environment->java_roots, ca_pem);
 	java_roots_write(buf_str(&environment->java_roots), &store);
-	is_done = !store.is_spoiled &&
-		  run_files_rewrite(&environment->files, environment->java_fd, buf_str(&store));
-	buf_fini(&store);
-	return is_done;
+	return !store.is_spoiled &&
+	       run_files_rewrite(&environment->files, environment->java_fd, buf_str(&store));
 }
 
 /* A trust store that the run cannot read stays in use, so that the other hosts keep working. */
@@ -199,7 +193,7 @@ static bool put_java(struct environment *environment, const struct run_shared *s
 {
 	static const char *const later[] = {JAVA_LATER_VARIABLES};
 	const char *path = NULL;
-	struct buf options;
+	[[gnu::cleanup(buf_fini)]] struct buf options = {.max = ENVIRONMENT_MEMORY};
 	bool is_done;
 
 	buf_init(&environment->java_roots, ROOTS_MAX);
@@ -210,7 +204,6 @@ static bool put_java(struct environment *environment, const struct run_shared *s
 		if (environment->java_fd < 0 || !write_java_roots(environment, ca_pem))
 			return false;
 	}
-	buf_init(&options, ENVIRONMENT_MEMORY);
 	java_write_users_options(str_from(getenv(JAVA_VARIABLE)), &options);
 	buf_append_str(&options, options.len ? STR(" ") : STR(""));
 	java_write_options(shared, path, &options);
@@ -224,7 +217,6 @@ static bool put_java(struct environment *environment, const struct run_shared *s
 		java_write_options(shared, path, &options);
 		is_done = !options.is_spoiled && put(environment, later[i], buf_str(&options));
 	}
-	buf_fini(&options);
 	return is_done;
 }
 
@@ -272,10 +264,8 @@ static bool put_no_proxy(struct environment *environment, const char *variable, 
 {
 	const char *value = getenv(environment_is_set(variable) ? variable : other);
 	struct str list = str_from(value ? value : ""), loopback = STR(NO_PROXY_LOOPBACK), entry;
-	struct buf kept;
-	bool is_done;
+	[[gnu::cleanup(buf_fini)]] struct buf kept = {.max = ENVIRONMENT_MEMORY};
 
-	buf_init(&kept, ENVIRONMENT_MEMORY);
 	while (no_proxy_next(&list, &entry)) {
 		if (!exempts_target(entry, shared))
 			no_proxy_add(&kept, entry);
@@ -284,24 +274,18 @@ static bool put_no_proxy(struct environment *environment, const char *variable, 
 		if (!exempts_target(entry, shared) && !has_proxy(entry, &shared->egress))
 			no_proxy_add(&kept, entry);
 	}
-	is_done = !kept.is_spoiled &&
-		  replace(environment, variable, kept.len ? buf_str(&kept) : STR(""));
-	buf_fini(&kept);
-	return is_done;
+	return !kept.is_spoiled &&
+	       replace(environment, variable, kept.len ? buf_str(&kept) : STR(""));
 }
 
 static bool put_browser_route(struct environment *environment, const struct egress *egress)
 {
-	struct buf script;
-	bool is_done;
+	[[gnu::cleanup(buf_fini)]] struct buf script = {.max = ENVIRONMENT_MEMORY};
 
 	if (getenv("auto_proxy") || getenv("AUTO_PROXY"))
 		return true;
-	buf_init(&script, ENVIRONMENT_MEMORY);
 	browser_write_route(egress, &script);
-	is_done = !script.is_spoiled && put(environment, "auto_proxy", buf_str(&script));
-	buf_fini(&script);
-	return is_done;
+	return !script.is_spoiled && put(environment, "auto_proxy", buf_str(&script));
 }
 
 static bool put_proxy(struct environment *environment, const struct run_shared *shared,

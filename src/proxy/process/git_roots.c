@@ -191,16 +191,14 @@ static void add_of_transfers(const char *path, struct buf *out)
 void git_roots_serve(struct git_roots *roots)
 {
 	int awaited = roots->fd;
-	struct buf configured;
+	[[gnu::cleanup(buf_fini)]] struct buf configured = {.max = ROOTS_MAX};
 
 	if (!roots->is_leased || fcntl(awaited, F_GETLEASE) == F_WRLCK)
 		return;
 	if (!create(roots))
 		roots->is_leased = false;
-	buf_init(&configured, ROOTS_MAX);
 	add_of_transfers(roots->path, &configured);
 	(void)file_write_all(awaited, buf_str(&configured)); /* git then reports the certificate */
-	buf_fini(&configured);
 	fcntl(awaited, F_SETLEASE, F_UNLCK);
 	if (awaited != roots->fd)
 		close(awaited);

@@ -281,17 +281,13 @@ void hooks_describe(const struct hooks *hooks, const struct run_shared *shared, 
 
 bool hooks_update(const struct hooks *hooks, const struct run_shared *shared, struct str ca_pem)
 {
-	struct buf text;
-	bool is_done;
+	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = ROOTS_MAX};
 
 	if (hooks->fd < 0)
 		return true;
-	buf_init(&text, ROOTS_MAX);
 	write_hosts_and_ca(shared, ca_pem, &text);
-	is_done = !text.is_spoiled && make_own_directory(hooks->directory) &&
-		  write_hook(hooks->updates, buf_str(&text));
-	buf_fini(&text);
-	return is_done;
+	return !text.is_spoiled && make_own_directory(hooks->directory) &&
+	       write_hook(hooks->updates, buf_str(&text));
 }
 
 /* Any local user can write to the pipe, so a line counts only with the secret. */

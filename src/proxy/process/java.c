@@ -60,10 +60,9 @@ bool java_property(const char *name, char out[PATH_MAX])
 	char option[PATH_MAX], start[PATH_MAX];
 	size_t len = (size_t)snprintf(start, sizeof(start), "-D%s=", name);
 	bool is_set = false;
-	struct buf users;
+	[[gnu::cleanup(buf_fini)]] struct buf users = {.max = OPTIONS_MAX};
 
 	out[0] = '\0';
-	buf_init(&users, OPTIONS_MAX);
 	java_write_users_options(str_from(getenv(JAVA_VARIABLE)), &users);
 	for (size_t i = 0; i < sizeof(later_variables) / sizeof(later_variables[0]); i++) {
 		buf_append_byte(&users, ' ');
@@ -76,7 +75,6 @@ bool java_property(const char *name, char out[PATH_MAX])
 		snprintf(out, PATH_MAX, "%s", option + len);
 		is_set = true;
 	}
-	buf_fini(&users);
 	return is_set;
 }
 

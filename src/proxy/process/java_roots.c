@@ -88,14 +88,12 @@ void java_roots_read(struct str file, const char *password, struct buf *out)
 static bool add_store(const char *path, struct buf *out)
 {
 	char password[PATH_MAX];
-	struct buf file;
+	[[gnu::cleanup(buf_fini)]] struct buf file = {.max = ROOTS_MAX};
 	bool exists;
 
-	buf_init(&file, ROOTS_MAX);
 	exists = roots_read_file(AT_FDCWD, path, &file);
 	java_property(JAVA_PASSWORD_PROPERTY, password);
 	java_roots_read(buf_str(&file), password, out);
-	buf_fini(&file);
 	return exists;
 }
 
@@ -179,10 +177,9 @@ static size_t write_entries(struct str pem, struct buf *out)
 void java_roots_write(struct str pem, struct buf *out)
 {
 	unsigned char digest[SHA_DIGEST_LENGTH] = {0};
-	struct buf entries;
+	[[gnu::cleanup(buf_fini)]] struct buf entries = {.max = ROOTS_MAX};
 	size_t prefix_len;
 
-	buf_init(&entries, ROOTS_MAX);
 	for (const char *letter = JAVA_PASSWORD; *letter; letter++)
 		buf_printf(out, "%c%c", 0, *letter);
 	buf_append_str(out, STR("Mighty Aphrodite"));
@@ -194,5 +191,4 @@ void java_roots_write(struct str pem, struct buf *out)
 			   !EVP_Digest(out->at, out->len, digest, NULL, EVP_sha1(), NULL);
 	buf_append(out, digest, sizeof(digest));
 	buf_consume(out, prefix_len);
-	buf_fini(&entries);
 }

@@ -78,18 +78,16 @@ struct str program_script(struct str arguments)
 
 static bool read_host(bool is_https, struct str authority, struct host *out)
 {
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = INT32_MAX};
 	struct url url;
 	bool is_valid;
 
-	arena_init(&mem, INT32_MAX);
 	is_valid = url_read(arena_printf(&mem, "%s://%.*s", is_https ? "https" : "http",
 					 STR_ARG(authority)),
 			    0, &mem, &url) &&
 		   url.port && host_read(url.host, out);
 	if (is_valid)
 		out->port = url.port;
-	arena_fini(&mem);
 	return is_valid;
 }
 

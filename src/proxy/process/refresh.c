@@ -34,18 +34,16 @@ void *refresh_watch(void *argument)
 	for (size_t i = 0; i < RUN_TARGETS_MAX; i++)
 		it.is_announced[i] = it.listener->remote->is_intercepted[i];
 	for (bool is_live = true; is_live;) {
-		struct buf body;
+		[[gnu::cleanup(buf_fini)]] struct buf body = {.max = REMOTE_BODY_MAX};
 		bool has_setup;
 
 		sleep(POLL_S);
-		buf_init(&body, REMOTE_BODY_MAX);
 		has_setup = fetch(&it, &body);
 		pthread_mutex_lock(&monitor->lock);
 		is_live = monitor->environment && !it.listener->link->has_ended;
 		if (is_live)
 			apply(&it, has_setup ? buf_str(&body) : STR(""));
 		pthread_mutex_unlock(&monitor->lock);
-		buf_fini(&body);
 	}
 	curl_easy_cleanup(it.easy);
 	return NULL;

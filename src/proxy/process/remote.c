@@ -171,9 +171,8 @@ static int read_response(CURL *server, bool is_connect, int64_t wait_ms, struct 
 	int64_t until_ms = now_ms() + wait_ms;
 	uint64_t status = 0, len = 0;
 	bool is_whole = false;
-	struct buf head;
+	[[gnu::cleanup(buf_fini)]] struct buf head = {.max = HEAD_SIZE};
 
-	buf_init(&head, HEAD_SIZE);
 	while (!is_whole && receive(server, 1, until_ms, &head))
 		is_whole = str_ends_with(buf_str(&head), STR("\r\n\r\n"));
 	is_whole = is_whole &&
@@ -183,7 +182,6 @@ static int read_response(CURL *server, bool is_connect, int64_t wait_ms, struct 
 		    http_line_value(str_after(buf_str(&head), STR("\r\n")), STR("Content-Length")),
 		    REMOTE_BODY_MAX, &len))
 		is_whole = receive(server, (size_t)len, until_ms, body);
-	buf_fini(&head);
 	return is_whole ? (int)status : 0;
 }
 
@@ -279,14 +277,10 @@ CURL *remote_open(struct remote *remote, const struct proxy_request *request,
 		  char why[REMOTE_WHY_SIZE])
 {
 	char host[HOST_TEXT_SIZE];
-	struct buf body;
-	CURL *server;
+	[[gnu::cleanup(buf_fini)]] struct buf body = {.max = REMOTE_BODY_MAX};
 
-	buf_init(&body, REMOTE_BODY_MAX);
-	server = open_with(remote, request->is_https ? NULL : "CONNECT",
-			   host_write(&request->host, 0, host), &body, why);
-	buf_fini(&body);
-	return server;
+	return open_with(remote, request->is_https ? NULL : "CONNECT",
+			 host_write(&request->host, 0, host), &body, why);
 }
 
 /* Unless `marks` is NULL, it is set for each listed target. A target is filled before it counts. */
@@ -322,14 +316,12 @@ static bool read_ca(struct str pem, struct buf *out)
 {
 	BIO *input = pem.len ? BIO_new_mem_buf(pem.at, (int)pem.len) : NULL;
 	X509 *certificate = input ? PEM_read_bio_X509(input, NULL, NULL, (char[]){""}) : NULL;
-	struct buf text;
+	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = REMOTE_BODY_MAX};
 	bool is_read;
 
-	buf_init(&text, REMOTE_BODY_MAX);
 	is_read = certificate && x509_write_certificate(certificate, &text) &&
 		  (str_contains(buf_str(out), buf_str(&text)) ||
 		   buf_append_str(out, buf_str(&text)) == 0);
-	buf_fini(&text);
 	X509_free(certificate);
 	BIO_free(input);
 	return is_read;
@@ -340,9 +332,8 @@ const char *remote_read_setup(struct str body, struct remote *remote, struct run
 	struct json_value *setup = NULL;
 	const char *wrong = NOT_A_LISTENER;
 	struct json_error unused;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = SETUP_MEMORY};
 
-	arena_init(&mem, SETUP_MEMORY);
 	if (!remote->has_answered)
 		buf_init(&remote->ca, REMOTE_BODY_MAX);
 	if (json_read(body, &json_limits_default, &mem, &setup, &unused) == 0)
@@ -358,6 +349,5 @@ const char *remote_read_setup(struct str body, struct remote *remote, struct run
 	run->wants_task = json_member(setup, STR("wants_task"));
 	if (!wrong && !remote->has_answered)
 		remote->has_answered = true;
-	arena_fini(&mem);
 	return wrong;
 }

@@ -132,12 +132,10 @@ bool roots_read_file(int directory, const char *path, struct buf *out)
 
 static void add_file(int directory, const char *path, struct block_list *list, struct buf *out)
 {
-	struct buf file;
+	[[gnu::cleanup(buf_fini)]] struct buf file = {.max = ROOTS_MAX};
 
-	buf_init(&file, ROOTS_MAX);
 	if (roots_read_file(directory, path, &file))
 		add_blocks(buf_str(&file), list, out);
-	buf_fini(&file);
 }
 
 static void list_blocks(const struct buf *added, struct block_list *list)
@@ -221,16 +219,12 @@ void roots_add_users(struct buf *out)
 bool roots_are_missing(void)
 {
 	struct ca_roots system = ca_roots_find();
-	struct buf usual;
-	bool are_missing;
+	[[gnu::cleanup(buf_fini)]] struct buf usual = {.max = ROOTS_MAX};
 
 	if (system.file || system.directory)
 		return false;
-	buf_init(&usual, ROOTS_MAX);
 	roots_add_usual(&usual);
-	are_missing = usual.len == 0;
-	buf_fini(&usual);
-	return are_missing;
+	return usual.len == 0;
 }
 
 void roots_add_variable(const char *variable, struct buf *out)

@@ -26,18 +26,16 @@ static void write_credentials(const struct url *url, struct buf *out)
 /* Proxies often refuse CONNECT to port 80, so a plain request goes to them as it came. */
 static bool address_proxy(struct tunnel *tunnel, const char *proxy, char out_url[URL_SIZE])
 {
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = INT32_MAX};
 	struct url url;
 	bool is_valid;
 
-	arena_init(&mem, INT32_MAX);
 	is_valid = url_read(str_from(proxy), URL_GUESSES_SCHEME, &mem, &url);
 	if (is_valid) {
 		snprintf(out_url, URL_SIZE, "%s://%s:%u", url.is_https ? "https" : "http",
 			 url.host.at, (unsigned)url.port);
 		write_credentials(&url, &tunnel->proxy_lines);
 	}
-	arena_fini(&mem);
 	return is_valid && !tunnel->proxy_lines.is_spoiled;
 }
 

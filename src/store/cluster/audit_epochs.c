@@ -58,17 +58,15 @@ static bool shared_folder(const struct shared_audit *audit, const struct audit_e
 static int unseal(struct shared_audit *audit, struct vault_place place, struct str sealed,
 		  void *out, size_t size)
 {
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = 2 * (size_t)SEALED_MAX};
 	struct str plain;
 	int r;
 
-	arena_init(&mem, 2 * (size_t)SEALED_MAX);
 	r = vault_unseal(audit->cluster->vault, place, sealed, &mem, &plain);
 	if (r == 0) {
 		memcpy(out, plain.at, plain.len < size ? plain.len : size);
 		sodium_memzero((char *)plain.at, plain.len);
 	}
-	arena_fini(&mem);
 	if (r != 0)
 		return audit_refuse(audit,
 				    "tampered: audit epoch %" PRId64
@@ -211,12 +209,11 @@ int audit_epoch_put(struct shared_audit *audit, const struct audit_epoch *epoch,
 	char folder[PATH_MAX], name[BINDING_SIZE], key[NOTE_KEY_MAX];
 	bool is_shared = shared_folder(audit, epoch, folder);
 	struct vault *vault = audit->cluster->vault;
-	struct buf verifier, sealed_seed, sealed_key;
+	[[gnu::cleanup(buf_fini)]] struct buf verifier = {.max = SEALED_MAX};
+	[[gnu::cleanup(buf_fini)]] struct buf sealed_seed = {.max = SEALED_MAX};
+	[[gnu::cleanup(buf_fini)]] struct buf sealed_key = {.max = SEALED_MAX};
 	int r = 0;
 
-	buf_init(&verifier, SEALED_MAX);
-	buf_init(&sealed_seed, SEALED_MAX);
-	buf_init(&sealed_key, SEALED_MAX);
 	note_verifier_write(&epoch->verifier, key);
 	vault_seal(vault, verifier_place(epoch, name), str_from(key), &verifier);
 	if (data_key && is_shared)
@@ -238,9 +235,6 @@ int audit_epoch_put(struct shared_audit *audit, const struct audit_epoch *epoch,
 		PG_VALUES(PG(epoch->number), PG(epoch->first), PG(epoch->begun_ms),
 			  PG(epoch->erased), PG(epoch->prunes), PG_STR(buf_str(&verifier)),
 			  PG_STR(buf_str(&sealed_seed)), PG_STR(buf_str(&sealed_key))));
-	buf_fini(&verifier);
-	buf_fini(&sealed_seed);
-	buf_fini(&sealed_key);
 	return r;
 }
 

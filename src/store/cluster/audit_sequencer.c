@@ -45,16 +45,14 @@ static int replicate(struct pg_connection *db, struct hash leaf)
 static int read_tip(struct shared_audit *audit, struct str sealed, struct hash leaf,
 		    struct tip *out_tip)
 {
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = SCRATCH_MEMORY};
 	struct str bytes;
 	bool is_valid;
 
 	tip_init(out_tip);
-	arena_init(&mem, SCRATCH_MEMORY);
 	is_valid = !sealed.len ||
 		   (vault_unseal(audit->cluster->vault, tip_place, sealed, &mem, &bytes) == 0 &&
 		    tip_read(bytes, out_tip));
-	arena_fini(&mem);
 	if (!is_valid || !hash_equal(&leaf, &out_tip->last))
 		return audit_refuse(audit, "the audit log's tip cannot be decrypted: it was "
 					   "modified, or master_key is out of date");
@@ -201,7 +199,7 @@ static bool add_sql_row(struct shared_audit *audit, const struct audit_pending *
 	struct buf *text = &audit->draft.text;
 	struct json_value *value;
 	struct json_error error;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = SCRATCH_MEMORY};
 	int r;
 
 	if (row->number < 1 || row->number >= ENTRY_TYPES ||
@@ -211,9 +209,7 @@ static bool add_sql_row(struct shared_audit *audit, const struct audit_pending *
 	buf_clear(text);
 	buf_append_str(text, STR("{\"source\":\"sql\","));
 	buf_append_str(text, str_from_index(row->body, 1));
-	arena_init(&mem, SCRATCH_MEMORY);
 	r = json_read(buf_str(text), &json_limits_default, &mem, &value, &error);
-	arena_fini(&mem);
 	if (r == 0)
 		audit_draft_add(audit, (enum entry_type)row->number, at_ms, buf_str(text));
 	return r == 0;

@@ -94,13 +94,12 @@ static int open_vault(struct cluster *cluster, struct str id, const struct reaso
 	int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC), r;
 	struct vault_master master = cluster->options.master;
 	char keys[PATH_MAX], id_path[PATH_MAX];
-	struct buf known;
+	[[gnu::cleanup(buf_fini)]] struct buf known = {.max = ID_MAX};
 	bool is_new;
 
 	snprintf(keys, sizeof(keys), "%s/keys", directory);
 	snprintf(id_path, sizeof(id_path), "%s/%s", directory, id_name);
 	master.remote = cluster_vault(cluster->options.url);
-	buf_init(&known, ID_MAX);
 	r = files_read(fd, id_name, id_path, &known, why);
 	is_new = r == FILES_ABSENT;
 	if (r == 0 && !str_equal(buf_str(&known), id))
@@ -112,7 +111,6 @@ static int open_vault(struct cluster *cluster, struct str id, const struct reaso
 		r = vault_open(keys, &master, &env_database, &cluster->vault, why->text, why->size);
 	if (r == 0 && is_new)
 		r = files_replace(fd, id_name, id_path, id, why);
-	buf_fini(&known);
 	if (fd >= 0)
 		close(fd);
 	return r;

@@ -28,7 +28,7 @@ static bool read_row(const struct sign_in_table *table, int index, struct sign_i
 {
 	struct str credential = {0}, sealed = {0}, csrf = {0};
 	struct hash name;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = SEALED_MAX};
 	int r;
 
 	if (pg_read(table->db->rows, index, NULL,
@@ -36,10 +36,8 @@ static bool read_row(const struct sign_in_table *table, int index, struct sign_i
 			      PG(row->used_ms))) != 0)
 		return false;
 	snprintf(row->credential, sizeof(row->credential), "%.*s", STR_ARG(credential));
-	arena_init(&mem, SEALED_MAX);
 	r = vault_unseal(table->vault, place_of(row, &name), sealed, &mem, &csrf);
 	snprintf(row->csrf, sizeof(row->csrf), "%.*s", STR_ARG(csrf));
-	arena_fini(&mem);
 	return r == 0;
 }
 
@@ -57,11 +55,10 @@ static int use_link(const struct sign_in_table *table, const struct hash *link)
 static int insert_row(const struct sign_in_table *table, const struct sign_in *row)
 {
 	struct str credential = str_from(row->credential);
-	struct buf sealed;
+	[[gnu::cleanup(buf_fini)]] struct buf sealed = {.max = SEALED_MAX};
 	struct hash name;
 	int r = FAIL_MEMORY;
 
-	buf_init(&sealed, SEALED_MAX);
 	vault_seal(table->vault, place_of(row, &name), str_from(row->csrf), &sealed);
 	pg_send(table->db,
 		"DELETE FROM counterfoil.sign_in WHERE digest IN (SELECT digest FROM"
@@ -75,7 +72,6 @@ static int insert_row(const struct sign_in_table *table, const struct sign_in *r
 			   PG_VALUES(PG(row->digest), PG(credential), PG_STR(buf_str(&sealed)),
 				     PG(row->expires_ms), PG(row->used_ms), PG(table->max)),
 			   NULL);
-	buf_fini(&sealed);
 	return r == STORE_ABSENT ? STORE_FULL : r;
 }
 

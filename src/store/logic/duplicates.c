@@ -201,10 +201,9 @@ static int leave_list(struct ledger *ledger, int64_t op)
 {
 	struct store_operation record = {0};
 	struct duplicate_link link = {0};
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = INT32_MAX};
 	int r = alias_read(ledger, alias_duplicate(op, &link));
 
-	arena_init(&mem, INT32_MAX);
 	if (r == 0)
 		r = read_member(ledger, op, &mem, &record);
 	if (r == 0)
@@ -213,7 +212,6 @@ static int leave_list(struct ledger *ledger, int64_t op)
 		r = hand_over(ledger, &record, link.later);
 	if (r == STORE_ABSENT)
 		r = hand_over(ledger, &record, link.earlier);
-	arena_fini(&mem);
 	if (r >= 0)
 		r = set_neighbour(ledger, link.earlier, true, link.later);
 	if (r == 0)

@@ -82,11 +82,10 @@ static int find_note(struct ledger *ledger, const struct store_command *command,
 {
 	const struct store_attempt *wanted = &command->attempt;
 	struct store_operation record = {.id = command->operation.id};
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = INT32_MAX};
 	struct store_command find = {.mem = &mem};
 	int r = ledger_count_attempts(ledger, &record);
 
-	arena_init(&mem, INT32_MAX);
 	if (r == 0)
 		r = ledger->rows->list_related(ledger, &find, &record);
 	for (size_t i = 1; r == 0 && i < find.find.attempt_count; i++) {
@@ -97,7 +96,6 @@ static int find_note(struct ledger *ledger, const struct store_command *command,
 		    str_equal(kept->request_id, wanted->request_id))
 			*out_n = record.attempts - (uint32_t)(find.find.attempt_count - 1 - i);
 	}
-	arena_fini(&mem);
 	return r;
 }
 

@@ -41,10 +41,9 @@ int ledger_put_request(struct ledger *ledger, int64_t op, const struct store_req
 	const struct str texts[] = {request->target, request->headers, request->body,
 				    request->lookup};
 	struct store_request row = *request;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = INT32_MAX};
 	int r;
 
-	arena_init(&mem, INT32_MAX);
 	r = ledger_encrypt_path(ledger, &mem, &row.key_place); /* it has the upstream's URL */
 	if (r == 0 && ledger->vault) {
 		row.target = row.headers = row.lookup = STR("");
@@ -52,7 +51,6 @@ int ledger_put_request(struct ledger *ledger, int64_t op, const struct store_req
 	}
 	if (r == 0)
 		r = ledger->rows->request_put(ledger, op, &row, ledger->vault != NULL);
-	arena_fini(&mem);
 	return r;
 }
 

@@ -42,10 +42,9 @@ static int read_call_write(struct ledger *ledger, const struct operation_id *id,
 			   struct store_operation **out)
 {
 	struct store_operation *whole, *shown;
-	struct arena scratch;
+	[[gnu::cleanup(arena_fini)]] struct arena scratch = {.ceiling = INT32_MAX};
 	int r;
 
-	arena_init(&scratch, INT32_MAX);
 	r = ledger_read_id(ledger, id, STR(""), &scratch, &whole);
 	shown = r == 0 ? arena_alloc(mem, sizeof(*shown)) : NULL;
 	if (shown)
@@ -54,7 +53,6 @@ static int read_call_write(struct ledger *ledger, const struct operation_id *id,
 						  .path = arena_str(mem, whole->path),
 						  .state = whole->state,
 						  .is_dispatched = whole->is_dispatched};
-	arena_fini(&scratch);
 	*out = shown;
 	return r == 0 && !(shown && shown->method.at && shown->path.at) ? FAIL_MEMORY : r;
 }
@@ -159,15 +157,13 @@ static int read_listed_request(struct ledger *ledger, struct arena *mem,
 			       struct store_operation *record)
 {
 	struct store_request whole, part;
-	struct arena scratch;
+	[[gnu::cleanup(arena_fini)]] struct arena scratch = {.ceiling = INT32_MAX};
 	int r;
 
-	arena_init(&scratch, INT32_MAX);
 	r = ledger_read_request(ledger, id_op(&record->id), &scratch, &whole);
 	part = (struct store_request){.method = whole.method.len ? record->method : STR(""),
 				      .key_place = arena_str(mem, whole.key_place),
 				      .headers = user_agent_line(whole.headers, mem)};
-	arena_fini(&scratch);
 	if (r == FAIL_UNPLANNED) /* a damaged one is logged, and hides no other operation */
 		return 0;
 	if (r == 0 && !(part.key_place.at && part.headers.at))

@@ -60,11 +60,10 @@ static int add_refusal(const struct store_attempt *attempt, struct arena *mem,
 static int count_retries(struct ledger *ledger, const struct store_command *command,
 			 const struct store_operation *record, struct store_repeats *repeats)
 {
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = INT32_MAX};
 	struct store_command find = {.mem = &mem};
 	int r;
 
-	arena_init(&mem, INT32_MAX);
 	r = ledger->rows->list_related(ledger, &find, &(struct store_operation){.id = record->id});
 	for (size_t i = find.find.attempt_count; r == 0 && i-- > 1;) {
 		const struct store_attempt *attempt = &find.find.attempts[i];
@@ -77,7 +76,6 @@ static int count_retries(struct ledger *ledger, const struct store_command *comm
 	}
 	if (r == 0 && lists_task(command))
 		r = copy_task_requests(command, &find.find, repeats);
-	arena_fini(&mem);
 	return r;
 }
 

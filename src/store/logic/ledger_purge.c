@@ -47,16 +47,14 @@ static int forget_rule(struct ledger *ledger, int64_t op)
 static int omit_refusals_tombstone(struct ledger *ledger, struct row_hit *hit)
 {
 	struct store_operation *record;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = INT32_MAX};
 	int r;
 
-	arena_init(&mem, INT32_MAX);
 	r = ledger_read(ledger, hit->key, &mem, &record);
 	if (r == 0 && record->origin.flags & ORIGIN_REUSABLE_KEY) {
 		r = ledger_read_status(ledger, record);
 		hit->value = record_is_refusal(record) ? 0 : hit->value;
 	}
-	arena_fini(&mem);
 	return r;
 }
 
@@ -195,9 +193,8 @@ static int forget_abandoned(struct ledger *ledger, struct store_purge *purge, in
 	struct row_hit hits[STORE_PURGE_MAX];
 	struct duplicates_purge linked = {0};
 	int found = ledger->rows->scan(ledger, &scan, hits, STORE_PURGE_MAX), r = found, count = 0;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = INT32_MAX};
 
-	arena_init(&mem, INT32_MAX);
 	ledger->abandoned_from = found == STORE_PURGE_MAX ? hits[found - 1].key + 1 : 0;
 	for (int i = 0; r >= 0 && i < found && count < PURGE_LINKED_MAX; i++) {
 		int64_t op = hits[i].key, expiry_ms = hits[i].value;
@@ -210,7 +207,6 @@ static int forget_abandoned(struct ledger *ledger, struct store_purge *purge, in
 		ledger->abandoned_from = op;
 		r = duplicates_before_purge(ledger, op, &linked);
 	}
-	arena_fini(&mem);
 	purge->purged = (uint64_t)count;
 	purge->has_more = count > 0;
 	return r < 0 ? r : ledger->rows->operations_delete(ledger, hits, count);

@@ -39,10 +39,9 @@ static int interrupt(struct ledger *ledger, struct store_operation *record)
 int ledger_sweep_one(struct ledger *ledger, int64_t op)
 {
 	struct store_operation record = {0};
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = INT32_MAX};
 	int r;
 
-	arena_init(&mem, INT32_MAX);
 	r = ledger->rows->operation_get(ledger, op, &mem, &record);
 	if (r == 0)
 		r = ledger_decrypt_paths(ledger, &mem, &record);
@@ -50,7 +49,6 @@ int ledger_sweep_one(struct ledger *ledger, int64_t op)
 		r = interrupt(ledger, &record);
 	else if (r == 0 && record.due_ms > ledger->now_ms && record.due_ms != INT64_MAX)
 		r = ledger->rows->due_put(ledger, op, record.state, ledger->now_ms);
-	arena_fini(&mem);
 	return r;
 }
 

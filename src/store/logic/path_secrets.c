@@ -124,13 +124,11 @@ int ledger_decrypt_paths(struct ledger *ledger, struct arena *mem, struct store_
 int ledger_put_operation(struct ledger *ledger, const struct store_operation *record)
 {
 	struct store_operation row = *record;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = INT32_MAX};
 	int r;
 
-	arena_init(&mem, INT32_MAX);
 	r = ledger_encrypt_path(ledger, &mem, &row.resource);
 	if (r == 0)
 		r = ledger->rows->operation_put(ledger, &row);
-	arena_fini(&mem);
 	return r;
 }

@@ -109,10 +109,9 @@ static bool starts_with_plaintext(struct str bundle)
 /* Plaintext entries get rows of their own, because pruning keeps those rows. */
 static int copy_chunks(struct copy *copy, struct tile tile, const char *leaves, struct str bundle)
 {
-	struct buf entries;
+	[[gnu::cleanup(buf_fini)]] struct buf entries = {.max = TILE_BUNDLE_MAX};
 	int r = 0;
 
-	buf_init(&entries, TILE_BUNDLE_MAX);
 	for (size_t first = 0, end = 0; r == 0 && first < tile.width; first = end) {
 		bool is_plaintext = starts_with_plaintext(bundle);
 		struct str bytes;
@@ -129,18 +128,16 @@ static int copy_chunks(struct copy *copy, struct tile tile, const char *leaves, 
 				     PG_VALUES(PG_NUM(tile.index * TILE_WIDTH + first), PG(bytes),
 					       PG_STR(buf_str(&entries)), PG(is_plaintext)));
 	}
-	buf_fini(&entries);
 	return r;
 }
 
 static int copy_bundle(struct copy *copy, const struct log_reader *log, struct tile tile)
 {
-	struct buf leaves, bundle;
+	[[gnu::cleanup(buf_fini)]] struct buf leaves = {.max = TILE_SIZE_MAX};
+	[[gnu::cleanup(buf_fini)]] struct buf bundle = {.max = TILE_BUNDLE_MAX};
 	char path[TILE_PATH_MAX];
 	int r;
 
-	buf_init(&leaves, TILE_SIZE_MAX);
-	buf_init(&bundle, TILE_BUNDLE_MAX);
 	tile_path(&tile, path);
 	r = log->read(log->state, path, &leaves);
 	if (r == 0 && leaves.len != (size_t)tile.width * HASH_SIZE)
@@ -157,8 +154,6 @@ static int copy_bundle(struct copy *copy, const struct log_reader *log, struct t
 	else
 		r = reason_put(&copy->migration->why, "cannot read %s/%s",
 			       copy->migration->audit.log_path, path);
-	buf_fini(&leaves);
-	buf_fini(&bundle);
 	return r;
 }
 

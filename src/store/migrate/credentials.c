@@ -19,10 +19,9 @@ static_assert(DOCUMENT_KEY == 1 && DOCUMENT_SECRET == 2, "the queries have these
 static int add(struct stored_credentials *credentials, struct store_document document,
 	       bool is_sealed)
 {
-	struct arena scratch;
+	[[gnu::cleanup(arena_fini)]] struct arena scratch = {.ceiling = credentials->mem->ceiling};
 	int r = 0;
 
-	arena_init(&scratch, credentials->mem->ceiling);
 	if (is_sealed && vault_unseal(credentials->vault, document_place(&document), document.value,
 				      &scratch, &document.value) != 0)
 		r = FAIL_CONFIG;
@@ -38,7 +37,6 @@ static int add(struct stored_credentials *credentials, struct store_document doc
 		else
 			credentials->documents[credentials->count++] = document;
 	}
-	arena_fini(&scratch);
 	return r;
 }
 
@@ -57,18 +55,16 @@ static struct str text_at(sqlite3_stmt *row, int column)
 static int open_database(const char *directory, sqlite3 **out)
 {
 	char log[PATH_MAX];
-	struct buf uri;
+	[[gnu::cleanup(buf_fini)]] struct buf uri = {.max = (size_t)4 * PATH_MAX};
 	int rc;
 
 	snprintf(log, sizeof(log), "%s/counterfoil.db-wal", directory);
-	buf_init(&uri, (size_t)4 * PATH_MAX);
 	buf_printf(&uri, "file:");
 	text_append_encoded(&uri, str_from(directory));
 	buf_printf(&uri, "/counterfoil.db?immutable=%d%c", access(log, F_OK) != 0, 0);
 	rc = uri.is_spoiled ? SQLITE_NOMEM
 			    : sqlite3_open_v2(uri.at, out, SQLITE_OPEN_READONLY | SQLITE_OPEN_URI,
 					      "unix-none");
-	buf_fini(&uri);
 	if (rc == SQLITE_OK)
 		rc = sqlite3_db_config(*out, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, NULL);
 	return rc == SQLITE_OK

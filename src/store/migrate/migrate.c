@@ -228,10 +228,9 @@ static int retire(struct migration *migration, const char *note)
 
 static int activate(struct migration *migration, const char *note)
 {
-	struct buf vault;
+	[[gnu::cleanup(buf_fini)]] struct buf vault = {.max = SMALL_FILE_MAX};
 	int r;
 
-	buf_init(&vault, SMALL_FILE_MAX);
 	pg_begin(migration->db);
 	r = find_copy(migration, note);
 	if (r == 0)
@@ -244,7 +243,6 @@ static int activate(struct migration *migration, const char *note)
 			PG_VALUES(PG_STR(buf_str(&vault))));
 		r = pg_commit(migration->db);
 	}
-	buf_fini(&vault);
 	return r;
 }
 

@@ -72,18 +72,16 @@ static int copy_operation(void *context, sqlite3_stmt *key)
 	struct migration *migration = targets->operations.migration;
 	struct pg_operation row = {.row.key.number = sqlite3_column_int64(key, 0),
 				   .scheduled_ms = sqlite3_column_int64(key, 1)};
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = OPERATION_MEMORY};
 	struct store_command history = {.mem = &mem};
 	int r;
 
-	arena_init(&mem, OPERATION_MEMORY);
 	if (read_operation(&migration->source->base, &history, &row) == 0)
 		r = write_operation(targets, &history, row);
 	else
 		r = reason_put(&migration->why, "cannot read operation %" PRId64 " of %s",
 			       row.row.key.number, migration->source->path);
 	sql_release(&migration->source->base);
-	arena_fini(&mem);
 	return r;
 }
 

@@ -285,19 +285,17 @@ static int put_word(struct sqlite_ledger *ledger)
 static int read_word(struct sqlite_ledger *ledger, uint32_t *out_key)
 {
 	sqlite3_stmt *get = ledger_statement(&ledger->base, SQL_VAULT_GET);
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = 1024};
 	struct str plain;
 	int r = ledger_step(&ledger->base, get);
 
 	if (r <= 0)
 		return r;
-	arena_init(&mem, 1024);
 	*out_key = vault_key_of(column_bytes(get, 0));
 	r = ledger->base.vault ? vault_unseal(ledger->base.vault, word_place, column_bytes(get, 0),
 					      &mem, &plain)
 			       : VAULT_NO_KEY;
 	sqlite3_reset(get);
-	arena_fini(&mem);
 	return r;
 }
 

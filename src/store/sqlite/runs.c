@@ -143,11 +143,10 @@ static int take_slot(struct runs *runs)
 int runs_write(struct sqlite_ledger *ledger)
 {
 	int slot = take_slot(&ledger->runs), r = 0;
-	struct buf hints;
+	[[gnu::cleanup(buf_fini)]] struct buf hints = {.max = (size_t)TOKENS_SLOTS * HINT_SIZE};
 
 	if (slot < 0)
 		return slot;
-	buf_init(&hints, (size_t)TOKENS_SLOTS * HINT_SIZE);
 	for (size_t bucket = 0; r == 0 && bucket < BUCKETS; bucket++) {
 		collect_bucket(&ledger->tokens, bucket, &hints);
 		r = hints.is_spoiled ? fail(FAIL_STORE)
@@ -156,7 +155,6 @@ int runs_write(struct sqlite_ledger *ledger)
 			r = RUN(&ledger->base, SQL_RUN_PUT, NUM(row_of(slot, bucket)),
 				BLOB(hints.at, hints.len));
 	}
-	buf_fini(&hints);
 	return r;
 }
 

@@ -78,10 +78,9 @@ static int read_values(struct ledger *ledger, struct key_range block, struct buf
 int values_write_block(struct ledger *ledger, struct key_range block, bool is_new)
 {
 	struct str kept = {0};
-	struct buf hints;
+	[[gnu::cleanup(buf_fini)]] struct buf hints = {.max = INT32_MAX};
 	int r;
 
-	buf_init(&hints, INT32_MAX);
 	r = read_values(ledger, block, &hints);
 	if (r == 0) {
 		kept = keep_ends(&hints);
@@ -91,7 +90,6 @@ int values_write_block(struct ledger *ledger, struct key_range block, bool is_ne
 		r = RUN(ledger, SQL_HINTS_PUT, COL(block.first), BLOB(kept.at, kept.len));
 	if (r == 0 && is_new && !search_filter_add(&sqlite_of(ledger)->filter, block, kept))
 		r = fail(FAIL_STORE);
-	buf_fini(&hints);
 	return r;
 }
 
@@ -109,13 +107,12 @@ static int find_block(struct ledger *ledger, int64_t op, struct key_range *out, 
 int values_added(struct ledger *ledger, int64_t op, uint32_t tag, uint32_t other_tag)
 {
 	struct key_range block = {0};
-	struct buf hints;
+	[[gnu::cleanup(buf_fini)]] struct buf hints = {.max = INT32_MAX};
 	int64_t id = 0;
 	int r = tag || other_tag ? find_block(ledger, op, &block, &id) : STORE_ABSENT;
 
 	if (r != 0)
 		return MIN(r, 0);
-	buf_init(&hints, INT32_MAX);
 	if (tag)
 		hint_append(&hints, tag, op);
 	if (other_tag)
@@ -128,7 +125,6 @@ int values_added(struct ledger *ledger, int64_t op, uint32_t tag, uint32_t other
 		r = values_write_block(ledger, block, false);
 	else
 		r = RUN(ledger, SQL_HINTS_PUT, COL(id), BLOB(hints.at, hints.len));
-	buf_fini(&hints);
 	return r;
 }
 

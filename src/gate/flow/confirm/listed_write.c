@@ -66,11 +66,10 @@ static void write_quote(struct buf *out, const struct action *action,
 	bool is_tool = str_equal(write->method, STR(TOOL_CALL_METHOD));
 	struct span_cursor content = {.rest = SPAN_AT(write->answer.body, "content")};
 	struct str text = write->answer.body;
-	struct editor editor;
+	[[gnu::cleanup(editor_fini)]] struct editor editor = EDITOR_EMPTY;
 
 	if (!write->answer.is_kept || !json_is_utf8(text) || (is_tool && !text.len))
 		return;
-	editor_init(&editor);
 	if (is_tool && span_next(&content))
 		text = span_text(&editor, SPAN_AT(content.value, "text"));
 	buf_printf(out, " It returned:");
@@ -79,7 +78,6 @@ static void write_quote(struct buf *out, const struct action *action,
 	if (text.len)
 		buf_append_byte(out, ' ');
 	mask_text(action, text, QUOTE_MAX, out);
-	editor_fini(&editor);
 }
 
 static void write_result(struct buf *out, const struct action *action,
@@ -100,9 +98,9 @@ struct str listed_write_line(struct request *request, const struct store_operati
 			     bool is_own, const struct write_scan *scan)
 {
 	const struct action *action = operation_action(request->policy.settings, write);
-	struct buf text, line;
+	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = LINE_MAX_BYTES};
+	struct buf line;
 
-	buf_init(&text, LINE_MAX_BYTES);
 	buf_init(&line, (size_t)4 * LINE_MAX_BYTES);
 	buf_printf(&text, "%s: ", state_text(write, scan));
 	if (is_own) {
@@ -116,6 +114,5 @@ struct str listed_write_line(struct request *request, const struct store_operati
 			STR_ARG(write->action));
 	}
 	terminal_append(&line, buf_str(&text));
-	buf_fini(&text);
 	return text_take(&line, request->mem);
 }

@@ -157,15 +157,13 @@ int request_find_secrets(const struct request *request, struct header_request *s
 {
 	struct field_source source;
 	struct payload payload;
-	struct arena scratch;
+	[[gnu::cleanup(arena_fini)]] struct arena scratch = {.ceiling = request->mem->ceiling};
 	int r = 0;
 
-	arena_init(&scratch, request->mem->ceiling);
 	if (request_read_fields(request, &scratch, &payload, &source) == 0)
 		r = request_add_secrets(request, &source, subject);
 	else
 		subject->flags |= HEADERS_SCREENED | HEADERS_PRIVATE;
-	arena_fini(&scratch);
 	return r;
 }
 

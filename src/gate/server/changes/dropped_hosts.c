@@ -29,11 +29,10 @@ static void add_hosts(const struct load *load, size_t action, uint64_t from_ms, 
 
 void load_warn_of_dropped_hosts(struct load *load, const char *file)
 {
-	struct buf stored, next;
+	[[gnu::cleanup(buf_fini)]] struct buf stored = {.max = STORE_DOCUMENT_VALUE_MAX};
+	[[gnu::cleanup(buf_fini)]] struct buf next = {.max = STORE_DOCUMENT_VALUE_MAX};
 	struct period period;
 
-	buf_init(&stored, STORE_DOCUMENT_VALUE_MAX);
-	buf_init(&next, STORE_DOCUMENT_VALUE_MAX);
 	load->failure = documents_read(load->gate, DOCUMENT, &stored);
 	for (struct str rest = buf_str(&stored), line; rest.len && str_split(&rest, '\n', &line);) {
 		if (read_period(line, &period) && review(load, file, &period))
@@ -43,8 +42,6 @@ void load_warn_of_dropped_hosts(struct load *load, const char *file)
 		add_hosts(load, i, stored.len ? (uint64_t)load->now_ms : 0, &next);
 	if (!load->failure && !next.is_spoiled && !str_equal(buf_str(&next), buf_str(&stored)))
 		documents_write(load->gate, DOCUMENT, buf_str(&next));
-	buf_fini(&next);
-	buf_fini(&stored);
 }
 
 static bool read_period(struct str line, struct period *out)

@@ -279,17 +279,15 @@ struct definition_entry *load_add_entry_of(struct load *load, struct definition_
 
 void load_add_definition(struct load *load, struct key_definition *definition)
 {
-	struct arena scratch;
+	[[gnu::cleanup(arena_fini)]] struct arena scratch = {.ceiling = load->mem.ceiling};
 	struct str text;
 
-	arena_init(&scratch, load->mem.ceiling);
 	text = key_definition_write(definition, &scratch);
 	if (!text.at)
 		load->failure = fail(FAIL_MEMORY);
 	else if (!load_has_definition(load, definition->id))
 		change_document(load, definition_document_name(definition->id, &load->mem),
 				arena_str(&load->mem, text));
-	arena_fini(&scratch);
 }
 
 bool load_has_definition(struct load *load, int64_t id)

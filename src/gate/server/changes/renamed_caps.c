@@ -31,7 +31,8 @@ void load_warn_of_renamed_caps(struct load *load, const char *file)
 {
 	const struct settings *settings = load->settings;
 	struct str removed, kept;
-	struct buf stored, next;
+	[[gnu::cleanup(buf_fini)]] struct buf next = {.max = 2 * STORE_DOCUMENT_VALUE_MAX};
+	struct buf stored;
 	char scope[24];
 	size_t i = 0;
 
@@ -43,7 +44,6 @@ void load_warn_of_renamed_caps(struct load *load, const char *file)
 	/* The gateways of a cluster can have their file at different paths. */
 	snprintf(scope, sizeof(scope), "%016" PRIx64 " ",
 		 load->flags & DEFINITION_SERVED ? 0 : (uint64_t)load->project);
-	buf_init(&next, 2 * STORE_DOCUMENT_VALUE_MAX);
 	removed = find_removed(load, buf_str(&stored), str_from(scope), &next);
 	for (; i < settings->action_count; i++) {
 		struct str name = settings->actions[i].name;
@@ -67,6 +67,5 @@ void load_warn_of_renamed_caps(struct load *load, const char *file)
 		kept = str_after(kept, STR("\n"));
 	if (!next.is_spoiled && !str_equal(kept, buf_str(&stored)))
 		documents_write(load->gate, DOCUMENT, kept);
-	buf_fini(&next);
 	buf_fini(&stored);
 }

@@ -39,11 +39,10 @@ size_t load_visit_keys(struct load *load, struct store_live_keys *page,
 	size_t pages = 0;
 
 	for (; continues && !load->failure; pages++) {
-		struct arena mem;
+		[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = PAGE_MEMORY};
 		struct store_command list = {
 			.kind = STORE_LIST, .mem = &mem, .list.live_keys = page};
 
-		arena_init(&mem, PAGE_MEMORY);
 		page->limit = pages ? LIVE_KEYS_PAGE : FIRST_PAGE;
 		page->after = page->last;
 		gate_ask_now(load->gate->store, &list);
@@ -51,7 +50,6 @@ size_t load_visit_keys(struct load *load, struct store_live_keys *page,
 		for (size_t i = 0; continues && !load->failure && i < page->count; i++)
 			continues = visit(context, &page->keys[i], &mem);
 		continues &= list.page.has_more;
-		arena_fini(&mem);
 	}
 	return pages;
 }

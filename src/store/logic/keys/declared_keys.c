@@ -144,7 +144,7 @@ int declared_keys_cancel(struct ledger *ledger, struct store_command *by,
 			 const struct store_operation *unsent)
 {
 	bool is_claim = by->kind == STORE_CLAIM;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = INT32_MAX};
 	struct store_command cancel = {
 		.kind = STORE_MOVE,
 		.mem = &mem,
@@ -167,9 +167,7 @@ int declared_keys_cancel(struct ledger *ledger, struct store_command *by,
 	int r;
 
 	require(is_claim ? record_is_unsent(unsent) : unsent->has_lapsed_key);
-	arena_init(&mem, INT32_MAX);
 	r = ledger_move(ledger, &cancel);
 	by->makes_due |= cancel.makes_due;
-	arena_fini(&mem);
 	return r > 0 ? fail(FAIL_UNPLANNED) : r;
 }

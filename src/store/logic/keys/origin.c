@@ -34,10 +34,9 @@ static int judge(struct ledger *ledger, struct store_command *claim,
 static int check_other(struct ledger *ledger, struct store_command *claim, int64_t op)
 {
 	struct store_operation *other;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = RECORD_MEMORY};
 	int r;
 
-	arena_init(&mem, RECORD_MEMORY);
 	r = ledger_read(ledger, op, &mem, &other);
 	if (r == 0 && other->refusal.len && !str_equal(other->account, claim->operation.account))
 		r = ledger_read_successor(ledger, &mem, &other);
@@ -48,7 +47,6 @@ static int check_other(struct ledger *ledger, struct store_command *claim, int64
 	if (r == STORE_CREDENTIAL_CHANGED && other->state == STATE_QUEUED &&
 	    ledger_read(ledger, id_op(&other->id), claim->mem, &claim->record) == 0)
 		claim->record->answer.status = other->answer.status; /* a 401 lets it be replaced */
-	arena_fini(&mem);
 	return r == STORE_ABSENT ? 0 : r;
 }
 

@@ -45,19 +45,15 @@ static int put_document(struct ledger *ledger, int64_t key, const struct store_c
 {
 	char name[OPERATION_ID_TEXT + 1];
 	struct store_document document = document_of(use->until_ms, key, name);
-	struct buf value;
-	int r;
+	[[gnu::cleanup(buf_fini)]] struct buf value = {.max = STORE_DOCUMENT_VALUE_MAX};
 
-	buf_init(&value, STORE_DOCUMENT_VALUE_MAX);
 	buf_printf(&value, "%d\n%d\n%" PRId64 "\n%" PRId64 "\n%s\n%.*s\n%.*s\n%.*s",
 		   (int)use->cap.period, use->cap.digits, use->cap.limit, use->used,
 		   use->cap.currency, STR_ARG(use->action), STR_ARG(use->upstream),
 		   STR_ARG(use->account));
 	document.value = buf_str(&value);
 	document.updated_ms = ledger->now_ms;
-	r = value.is_spoiled ? fail(FAIL_UNPLANNED) : ledger_put_document(ledger, &document);
-	buf_fini(&value);
-	return r;
+	return value.is_spoiled ? fail(FAIL_UNPLANNED) : ledger_put_document(ledger, &document);
 }
 
 static struct str take_line(struct str *text)

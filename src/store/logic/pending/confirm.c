@@ -59,14 +59,13 @@ static int read_unreported(struct ledger *ledger, const struct store_command *cl
 {
 	struct unreported_writes list;
 	struct unreported_write link;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = INT32_MAX};
 	int r = alias_read(ledger,
 			   alias_unreported_writes(&claim->operation, &claim->attempt, &list));
 
 	confirm->unreported_count = 0;
 	confirm->is_list_spent = list.first != 0;
 	link.next = list.first;
-	arena_init(&mem, INT32_MAX);
 	for (int i = 0; r >= 0 && link.next && i < CONFIRM_LISTED_MAX; i++) {
 		struct store_operation *write;
 		bool is_other;
@@ -86,7 +85,6 @@ static int read_unreported(struct ledger *ledger, const struct store_command *cl
 			continue;
 		confirm->unreported[confirm->unreported_count++] = write->id;
 	}
-	arena_fini(&mem);
 	return MIN(r, 0);
 }
 
@@ -160,10 +158,9 @@ int confirm_add_unreported(struct ledger *ledger, int64_t op)
 {
 	struct store_attempt first = {.task = STR(""), .run = STR("")};
 	struct store_operation *write;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = INT32_MAX};
 	int r;
 
-	arena_init(&mem, INT32_MAX);
 	r = ledger_read(ledger, op, &mem, &write);
 	if (r == 0)
 		r = ledger->rows->attempt_task(ledger, op, &first.task);
@@ -171,7 +168,6 @@ int confirm_add_unreported(struct ledger *ledger, int64_t op)
 		r = ledger->rows->attempt_run(ledger, op, &first.run);
 	if (r == 0 && (first.task.len || first.run.len))
 		r = link_write(ledger, write, &first);
-	arena_fini(&mem);
 	return MIN(r, 0);
 }
 
@@ -208,15 +204,13 @@ static int note_told(struct ledger *ledger, const struct told_write *told, struc
 int confirm_note_refusal(struct ledger *ledger, const struct store_command *command)
 {
 	struct refused_request refused = command->refusal.refused;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = INT32_MAX};
 	int r = 0;
 
 	if (refused.op)
 		r = alias_write(ledger, alias_refused_request(&command->refusal.key,
 							      &command->attempt, &refused));
-	arena_init(&mem, INT32_MAX);
 	for (size_t i = 0; r == 0 && i < command->refusal.count; i++)
 		r = note_told(ledger, &command->refusal.writes[i], &mem);
-	arena_fini(&mem);
 	return r;
 }
