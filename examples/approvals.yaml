@@ -6,16 +6,11 @@
 
 version: 2
 
-# Lets you try this file without an API key. In production, use `from: key`, so that the
-# gateway authenticates clients and an account outlasts its access token.
-accounts: {from: credential}
+# Each client needs an API key from `counterfoil key create`.
+accounts: {from: key}
 
 # Reject other writes, because another route could bypass an approval.
 undeclared: deny
-
-# Clients such as curl get 202 for a refund or deployment that awaits approval, and known SDKs get an error.
-# Remove this line if a client could take that 202 for a success. A write with `unique` always gets 503.
-client_mode: auto
 
 upstreams:
   default:

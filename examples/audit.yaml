@@ -6,9 +6,8 @@
 
 version: 2
 
-# Lets you try this file without an API key. In production, use `from: key`, so that the
-# gateway authenticates clients and an account outlasts its access token.
-accounts: {from: credential}
+# Each client needs an API key from `counterfoil key create`.
+accounts: {from: key}
 
 # Reject a write that matches no action. By default it would be sent on every retry.
 undeclared: deny

@@ -6,7 +6,7 @@ const taskFetch = connect(fetch, api.host);
 
 /** @type {(method: string, path: string, json?: object) => Promise<any>} */
 async function call(method, path, json) {
-  const headers = { Authorization: 'Bearer sandbox-key', 'Content-Type': 'application/json' };
+  const headers = { Authorization: `Bearer ${process.env.API_KEY || 'sandbox-key'}`, 'Content-Type': 'application/json' };
   const response = await taskFetch(new URL(path, api), { method, headers, body: JSON.stringify(json) });
   if (!response.ok) throw new Error(`${method} ${path}: ${response.status} ${await response.text()}`);
   return response.json();

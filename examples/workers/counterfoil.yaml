@@ -1,8 +1,6 @@
 # Each job makes one payment and one ticket. See docs/guide/workers.md.
 version: 2
 
-accounts: {from: credential}   # for a trial without API keys
-
 upstreams:
   default: {url: "http://127.0.0.1:9000"}
 

@@ -41,7 +41,17 @@ reverse engineer the program to debug such modifications. These files of the sam
     counterfoil-{version}-source.tar.gz
     counterfoil-{version}-third-party-sources.tar
 
-The steps are in docs/guide/installation.md of the first file.
+To link the program with a modified libunistring:
+
+    tar -xf counterfoil-{version}-source.tar.gz
+    tar -xf counterfoil-{version}-third-party-sources.tar
+    dpkg-source -x counterfoil-{version}-third-party-sources/libunistring/*.dsc my-unistring
+    # Edit my-unistring, then:
+    make -C counterfoil-{version} static UNISTRING="$PWD/my-unistring"
+
+The result, counterfoil-{version}/build-release/ARCH/counterfoil, can replace the released program.
+If you change case folding or normalisation, start with a new data directory, because stored lock names
+and fingerprints depend on them.
 """
 
 

@@ -296,7 +296,7 @@ static void put_quoted(FILE *out, const char *before, struct str text, const cha
 static void write_comments(FILE *out)
 {
 	fputs("\n# Optional settings, most of which enable more cases\n"
-	      "# (see docs/guide/drill.md and `counterfoil drill cases`):\n"
+	      "# (see examples/drill/README.md and `counterfoil drill cases`):\n"
 	      "#\n"
 	      "# The created resource, checked after each success:\n"
 	      "# resource: {get: \"/v1/tickets/{id}\", equals: {/title: \"{marker}\"}}\n"

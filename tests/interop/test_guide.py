@@ -9,7 +9,7 @@ from vendors import Aws, OpenAI
 
 HERE = pathlib.Path(__file__).parent
 GUIDE = (ROOT / 'docs' / 'guide' / 'clients.md').read_text()
-SHOWN = ['openai', 'stripe']
+SHOWN = ['openai']
 
 
 def test_the_snippets_are_the_tested_clients():

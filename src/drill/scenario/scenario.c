@@ -176,7 +176,7 @@ static void report_unknown(struct scenario_reading *reading, const struct node *
 	if (near.len)
 		snprintf(mend, sizeof(mend), "did you mean %.*s?", STR_ARG(near));
 	else
-		snprintf(mend, sizeof(mend), "remove it; docs/guide/drill.md lists the valid keys");
+		snprintf(mend, sizeof(mend), "remove it; see examples/drill/README.md");
 	report_add(reading->report, key->place, mend, "unknown key `%s`%s%.*s",
 		   quote(shown, key->text), section.len ? " in " : "", STR_ARG(section));
 }

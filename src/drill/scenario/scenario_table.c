@@ -2,7 +2,7 @@
  * The keys of a scenario.
  *
  * A key that is not here is refused with the nearest one that is; what a row says of range and
- * example is what the refusal says. docs/guide/drill.md tells what each is for.
+ * example is what the refusal says. examples/drill/README.md explains each.
  */
 #include "drill/scenario/scenario_table.h"
 

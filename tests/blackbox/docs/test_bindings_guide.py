@@ -11,7 +11,8 @@ from harness.walk import blocks, expected_pattern
 
 def test_the_examples(start_gate, sandbox, tmp_path):
     # Shows that each library example of docs/guide/clients.md works when installed, and prints what is shown.
-    gate = start_gate(None, (ROOT / 'examples' / 'actions.yaml').read_text().replace(':9000', f':{sandbox.port}'))
+    gate = start_gate(None, (ROOT / 'examples' / 'callers.yaml').read_text().replace(':9000', f':{sandbox.port}'))
+    api_key = gate.key('shop', 'release')['key']
     (tmp_path / 'node_modules').mkdir()
     (tmp_path / 'node_modules' / 'counterfoil').symlink_to(ROOT / 'bindings' / 'npm')
     steps = blocks((ROOT / 'docs' / 'guide' / 'clients.md').read_text().partition('## From Python')[2], 'try')
@@ -23,6 +24,7 @@ def test_the_examples(start_gate, sandbox, tmp_path):
         done = subprocess.run([sys.executable if language == 'python' else 'node', str(program)], capture_output=True,
                               text=True, timeout=60, env={
                                   **os.environ, 'PYTHONPATH': str(ROOT / 'bindings' / 'python'),
+                                  'COUNTERFOIL_CREDENTIAL': api_key,
                                   'COUNTERFOIL_JOURNAL': str(tmp_path / 'state' / 'journal.db')})
         assert (done.returncode, done.stderr) == (0, ''), (code, done.stderr)
         assert expected_pattern(shown).fullmatch(done.stdout), (code, done.stdout)

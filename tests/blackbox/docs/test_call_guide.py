@@ -9,7 +9,8 @@ def test_the_walk_through(start_gate, sandbox, tmp_path, monkeypatch):
     # Shows that each command of docs/guide/clients.md prints what is shown.
     monkeypatch.setenv('COUNTERFOIL_JOURNAL', str(tmp_path / 'state' / 'journal.db'))
     (tmp_path / 'counterfoil').symlink_to(BINARY)
-    gate = start_gate(None, (ROOT / 'examples' / 'actions.yaml').read_text().replace(':9000', f':{sandbox.port}'))
+    gate = start_gate(None, (ROOT / 'examples' / 'callers.yaml').read_text().replace(':9000', f':{sandbox.port}'),
+                      data=tmp_path / 'counterfoil-data')
 
     def localised(text):
         return text.replace('127.0.0.1:8080', f'127.0.0.1:{gate.port}')

@@ -19,6 +19,9 @@ from harness.walk import blocks, section
 
 GUIDE = (ROOT / 'docs/guide/choose-a-key.md').read_text()
 PAYMENT = 'A payment that can be declined or fail days later'
+GENERATED = ['timestamp', 'signature', 'newClientOrderId']
+SERVER_ASSIGNED = {'unknown_fields': 'keep',
+                   'fields': {name: {'type': 'any', 'server_assigned': True} for name in GENERATED}}
 
 
 def document(code, works=True, **fields):
@@ -165,56 +168,39 @@ def test_batch_never_gets_a_success_for_an_unsent_item(recipe, upstream):
     assert [pay(4, 'DE') for _ in range(3)] == ['sent', 'sent', 503]
 
 
-def test_reworded_pull_request_is_opened_once(recipe, upstream):
-    forge = recipe('A reworded pull request')
+def test_model_is_shown_what_it_may_repeat(recipe, upstream):
+    shop = recipe('A model decides')
 
-    def pull(attempt, title, task='shop/12', repo='shop', base='main'):
-        return forge.result(f'/repos/acme/{repo}/pulls', task, attempt, title=title, body=title, head=title, base=base)
+    def ticket(task, attempt, title):
+        return shop.result('/v1/tickets', task, attempt, title=title)
 
-    assert pull('1', 'Fix nil check') == 'sent'
-    first = forge.last.json()
-    assert pull('1', 'Update the docs') == 422
-    assert pull('2', 'Guard against nil') == 'stored' and forge.last.json() == first
-    assert pull('3', 'Fix nil check', base='stable') == 422
-    assert pull('4', 'Fix nil check', repo='site') == pull('1', 'Fix nil check', task='shop/13') == 'sent'
-    assert upstream.effects() == 3
+    assert [ticket('restart', '1', 'Pump leaks'), ticket('restart', '2', 'Pump drips')] == ['sent', 422]
+    assert 'Pump leaks' in shop.last.json()['message']
+    assert ticket('restart', '2', 'Pump drips') == 'sent'
 
+    upstream.plan('/v1/tickets', answer(500))
+    assert [ticket('error', '1', 'Valve sticks'), ticket('error', '1', 'Valve is stuck')] == ['sent', 422]
+    assert 'Valve sticks' in shop.last.json()['message']
 
-def test_each_release_branch_gets_its_pull_request(recipe):
-    forge = recipe('A reworded pull request', **yaml.safe_load(re.search(r'`(unique: .*\[base\]\})`', GUIDE)[1]))
-    assert [forge.result('/repos/acme/shop/pulls', 'shop/12', attempt, title=attempt, base=base)
-            for attempt in '12' for base in ('main', 'stable')] == ['sent', 'sent', 'stored', 'stored']
+    assert [ticket('identical', '1', 'Fan hums') for _ in range(3)] == ['sent', 422, 'sent']
 
 
 @pytest.mark.every_case
-@pytest.mark.parametrize('overrides, results', [
-    ({}, ['sent', 'sent', 'stored', 'sent']),
-    ({'unique': {'per': 'task', 'by': ['to']}, 'may_differ': ['text']}, ['sent', 'stored', 'stored', 422]),
-], ids=['recipe', 'mistake'])
-def test_resumed_conversation_sends_its_new_message(recipe, overrides, results):
-    chat = recipe('A conversation that resumes', **overrides)
-    texts = 'Approve the laptop', 'Buy a licence', 'Approve the laptop', 'Please approve the laptop'
-    assert [chat.result('/v1/escalations', 'chat-7', attempt, to='ops', text=text)
-            for attempt, text in zip('1222', texts)] == results
-
-
-@pytest.mark.every_case
-@pytest.mark.parametrize('overrides, mailed', [({}, 'ABCD'), ({'may_differ': ['/*']}, 'ABCD'),
-                                               ({'may_differ': ['subject', 'html']}, 'AB')],
-                         ids=['recipe', 'every field', 'mistake'])
-def test_restarted_digest_with_new_links_and_tokens_finishes(recipe, upstream, overrides, mailed):
-    mail = recipe('Generated links and tokens', **overrides)
+@pytest.mark.parametrize('may_differ, mailed', [(['memo', 'unsubscribe_url'], 'ABCD'), (['memo'], 'AB')],
+                         ids=['listed', 'not listed'])
+def test_restarted_job_finishes_if_its_generated_fields_may_differ(recipe, upstream, may_differ, mailed):
+    mail = recipe('A rollback', route='POST /v1/mails', unique={'per': 'task', 'by': ['to']}, may_differ=may_differ)
     for attempt, to in zip('112222', 'ABABCD'):
-        headers = {'Counterfoil-Task': 'may', 'Counterfoil-Attempt': attempt, 'Authorization': f'Bearer {to}{attempt}'}
-        if mail.post('/v1/mails', headers, {'to': to, 'html': attempt, 'unsubscribe_url': attempt}).status >= 400:
+        if mail.result('/v1/mails', 'may', attempt, to=to, memo=attempt, unsubscribe_url=attempt) == 422:
             break
     assert ''.join(seen.json()['to'] for seen in upstream.seen()) == mailed
 
 
-@pytest.mark.parametrize('overrides, retry', [({}, 201), ({'fields': None, 'unknown_fields': None}, 422)])
+@pytest.mark.parametrize('overrides, retry', [(SERVER_ASSIGNED, 201), ({}, 422)], ids=['marked', 'not marked'])
 def test_signed_retry_gets_its_order(recipe, upstream, overrides, retry):
-    # Without the recipe's `fields`, the refusal names them.
-    exchange = recipe('An SDK that signs each retry', **overrides)
+    # The page has no recipe for an SDK that signs each retry, because the refusal names the fix.
+    exchange = recipe('A rollback', route='POST /api/v3/order', may_differ=GENERATED,
+                      unique={'per': 'task', 'by': ['symbol', 'side', 'price']}, **overrides)
     headers = {'Counterfoil-Key': exchange.api_key, 'Counterfoil-Task': 'rebalance',
                'Content-Type': 'application/x-www-form-urlencoded'}
     bodies = [f'symbol=BTC&side=BUY&price=9&quantity={quantity}&timestamp={call}&newClientOrderId=x-{call}'
@@ -225,17 +211,8 @@ def test_signed_retry_gets_its_order(recipe, upstream, overrides, retry):
     assert retry == 201 or '{type: any, server_assigned: true}' in responses[1].json()['detail']
 
 
-def test_each_uploaded_file_is_shared_once(recipe, upstream):
-    chat = recipe('An upload in several steps')
-    for number, digest in enumerate('aab'):
-        shared = chat.post('/api/files.completeUploadExternal', {'X-File-Digest': digest * 64},
-                           {'channel_id': 'C1', 'files': [{'id': f'F{number}', 'title': 'report.pdf'}]})
-        assert shared.status == 201
-    assert [seen.json()['files'][0]['id'] for seen in upstream.seen()] == ['F0', 'F2']
-
-
 def test_write_without_an_id_follows_its_content(recipe, upstream):
-    shop = recipe('A write without an ID')
+    shop = recipe('A script repeats itself')
 
     def send(text):
         return [shop.result(path, text=text) for path in ('/v1/transfers', '/v1/emails')]
@@ -247,7 +224,7 @@ def test_write_without_an_id_follows_its_content(recipe, upstream):
 
 
 def test_concurrent_jobs_with_tasks_each_make_their_transfer(recipe, upstream):
-    shop = recipe('A write without an ID')
+    shop = recipe('A script repeats itself')
     hold = Hold()
     upstream.plan('/v1/transfers', held(hold))
     with ThreadPoolExecutor() as pool:

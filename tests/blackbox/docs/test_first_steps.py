@@ -87,16 +87,19 @@ def first_commands(page, heading):
 
 def test_the_readme_protects_an_agent(sandbox, project):
     # Shows that after the README's two commands, a restarted task that rewords its ticket is shown the first one.
-    init, run = first_script(first_commands(README.read_text(), 'Protect your agent')).strip().splitlines()
+    steps = first_commands(README.read_text(), 'Protect your agent')
+    init, run = first_script(steps).strip().splitlines()
     (project / 'agent').write_text(f"""#!/bin/sh
         curl -s {sandbox.url}/v1/tickets --json '{{"project": "apollo", "title": "Pump '$WORDING'"}}'""")
     (project / 'agent').chmod(0o755)
     shown = on_screen(['sh', '-c', init.replace('api.example.com', sandbox.url.removeprefix('http://'))], cwd=project,
                       env={**os.environ, 'PATH': f'{project}:{os.environ["PATH"]}'},
-                      answers=[('(y/n)', 'y'), ('[p]', ''), ('[y/N]', ''), ('none)', '')])
+                      answers=[('(y/n)', 'y'), ('[p]', ''), ('[y/N]', 'y'), ('none)', '')])
     assert shown.status == 0, str(shown)
     shell(f'WORDING=leaks {run}', project)
-    assert 'Pump leaks' in shell(f'WORDING=drips {run}', project) and sandbox.kinds()['tickets'] == 2
+    told = json.loads(shell(f'WORDING=drips {run}', project))['message']
+    assert told.split() == re.search(r'^```text\n(.*?)^```', steps, re.M | re.S)[1].split()
+    assert sandbox.kinds()['tickets'] == 2  # one is from `init`
 
 
 def test_the_readme_says_what_each_retry_gets(sandbox, project):
@@ -137,17 +140,30 @@ def test_the_readme_installs_as_the_guide_does():
 
 
 def test_protect_an_agent(sandbox, project):
-    # Shows that two invoices are paid once each, despite a timeout and a changed amount.
-    assert (walk(read(GUIDES / 'agents.md', sandbox), in_terminal, project), sandbox.kinds()['payments']) == (4, 2)
-
-
-def test_a_task_stops_a_reworded_ticket(sandbox, project):
-    # Shows that the commands under "Tasks and steps" open one ticket for a case, however the agent words it.
+    # Shows that after the guide's rules, a restart with another wording and token repeats neither write.
+    page = (GUIDES / 'agents.md').read_text().replace('api.test.example', f'127.0.0.1:{sandbox.port}')
     (project / 'agent').write_text(f"""#!/bin/sh
-curl -fsS {sandbox.url}/v1/tickets --json '{{"project": "apollo", "title": "'$$'", "body": "'$$'"}}'
+post() {{ curl -so /dev/null -w '%{{http_code}} ' -H "Authorization: Bearer t$$" {sandbox.url}/v1/$1 --json "$2"; }}
+post tickets '{{"project": "apollo", "title": "Case '$$'"}}'
+post payments '{{"invoice_id": "'$INVOICE'", "amount": 4900, "currency": "EUR", "memo": "For '$$'"}}'
 """)
     (project / 'agent').chmod(0o755)
-    commands = first_script(section((GUIDES / 'agents.md').read_text(), 'Tasks and steps'))
-    shell(in_terminal(commands.replace('api.test.example', f'127.0.0.1:{sandbox.port}')), project)
-    shell(commands.splitlines()[-1], project)
-    assert sandbox.kinds()['tickets'] == 2  # one is from `init`
+    shell('INVOICE=INV-1 ' + first_script(section(page, 'Without questions')), project)
+    run = 'INVOICE=INV-2 ' + first_script(section(page, '2. Run it'))
+    assert [shell(run, project).split() for _ in range(2)] == [['201', '201'], ['422', '201']]
+    assert (sandbox.kinds()['tickets'], sandbox.kinds()['payments']) == (2, 2)  # one of each is from `init`
+
+
+def test_max_wait_limits_a_retry_but_not_a_send(sandbox, project):
+    # Shows what "Timeouts" in the guide for agents says.
+    def pay(invoice, seconds):
+        body = json.dumps({'invoice_id': invoice, 'amount': 4900, 'currency': 'EUR'})
+        return f"curl -so /dev/null -w '%{{http_code}}' --max-time {seconds} {sandbox.url}/v1/payments --json '{body}'"
+
+    shell(f"counterfoil init --host 127.0.0.1:{sandbox.port} --max-wait 200ms "
+          f"--protect 'POST /v1/payments by invoice_id' -- {pay('A', 20)}", project)
+    sandbox.fault('delay=1500')
+    assert shell(f"counterfoil run -- {pay('B', 20)}", project).strip() == '201'
+    sandbox.fault('delay=8000')
+    (project / 'agent').write_text(f"{pay('C', 2)}; {pay('C', 20)}")
+    assert shell('counterfoil run -- sh agent', project).strip() == '000503'

@@ -8,8 +8,8 @@ from harness.walk import blocks, section, walk
 
 pytestmark = pytest.mark.slow
 
-GUIDES = {'tickets': 7, 'payments': 17, 'deployments': 15, 'audit': 3, 'callers': 2, 'credentials': 1,
-          'approvals': 6}
+GUIDES = {'tickets': 7, 'payments': 17, 'deployments': 15, 'audit': 3, 'callers': 1, 'credentials': 1,
+          'approvals': 3}
 TUTORIALS, PRODUCTION = ('tickets', 'payments', 'deployments'), 'Settings for production'
 
 

@@ -1,5 +1,6 @@
 """The commands of docs/guide/recovery.md, and what it says that a search finds."""
 import functools
+import re
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -9,7 +10,7 @@ import yaml
 
 from harness.gate import BINARY, ROOT, command
 from harness.waiting import eventually
-from harness.walk import shell, walk
+from harness.walk import OPERATION, section, shell, walk
 
 GUIDE = (ROOT / 'docs/guide/recovery.md').read_text()
 SEARCHABLE = {'fields': {'invoice_id': {'type': 'string', 'searchable': True}}, 'unknown_fields': 'keep',
@@ -34,7 +35,12 @@ def test_the_practice_incident(serve: Any, sandbox: Any, tmp_path: Path) -> None
         return sorted(payment['invoice_id'] for payment in sandbox.list('/v1/payments'))
 
     gate = serve((ROOT / 'examples/recovery.yaml').read_text().replace(':9000', f':{sandbox.port}'))
-    assert walk(GUIDE, localised, tmp_path) == 5
+    assert walk(GUIDE, localised, tmp_path) == 3
+    sandbox.fault('reset')
+    statuses = shell(localised('for n in 8 9; do sh pay.sh 127.0.0.1:8080 INV-$n; done'), tmp_path)
+    assert statuses.split() == ['504', '503']
+    locks, release = re.findall('`(counterfoil op .*?)`', section(GUIDE, 'Releasing a blocked lock'))
+    shell(release.replace('OPERATION', OPERATION.search(shell(locks, tmp_path))[0]), tmp_path)
     eventually(lambda: invoices() == ['INV-7', 'INV-7', 'INV-9'])
     refund = gate.post('/v1/refunds', 'double', json={'payment_id': 'pay_2', 'amount': 4900, 'currency': 'USD'},
                        headers={'Counterfoil-Key': (tmp_path / 'bot.key').read_text().strip()})

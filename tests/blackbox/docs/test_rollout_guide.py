@@ -44,7 +44,7 @@ def test_the_walk_through(sandbox, tmp_path, monkeypatch):
                           cwd=tmp_path, stdout=subprocess.PIPE, text=True) as gateway:
         try:
             assert listen in gateway.stdout.readline()
-            assert walk(page, lambda script: 'set -e; exec 2>&1\n' + script, tmp_path) == 3
+            assert walk(page, lambda script: 'set -e; exec 2>&1\n' + script, tmp_path) == 2
         finally:
             gateway.terminate()
     assert (gateway.returncode, sandbox.kinds()['tickets']) == (0, 2)

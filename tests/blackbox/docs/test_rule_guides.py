@@ -127,7 +127,8 @@ def test_a_probe_is_tested_on_a_completed_write(start_gate, upstream, more, list
 
 def pay(gate, amount):
     payment = {'invoice_id': 'INV-1', 'amount': amount, 'currency': 'EUR'}
-    return gate.post('/v1/payments', json=payment, headers={'Prefer': 'wait=0'})
+    return gate.post('/v1/payments', json=payment,
+                     headers={'Prefer': 'wait=0', 'Counterfoil-Key': gate.key('shop', 'bot')['key']})
 
 
 def test_a_denial_blocks_only_the_same_payment(start_gate, upstream):
@@ -163,6 +164,8 @@ def test_an_imported_file(start_gate, upstream, tmp_path, token):
 @pytest.mark.parametrize('name', ['actions', 'approvals', 'audit', 'deployments', 'gitea', 'payments', 'stripe',
                                   'tickets'])
 def test_an_example_sends_no_write_unprotected(start_gate, upstream, token, name):
-    gate = start_gate(None, example(name, upstream))
-    assert gate.post('/elsewhere', token).slug == 'undeclared'
+    text = example(name, upstream)
+    gate = start_gate(None, text)
+    headers = {'Counterfoil-Key': gate.key('shop', 'bot')['key']} if '\naccounts: {from: key}' in text else {}
+    assert gate.post('/elsewhere', token, headers=headers).slug == 'undeclared'
     assert upstream.seen() == []

@@ -337,7 +337,7 @@ def test_cases_are_listed():
 
 def test_the_guide_has_everything():
     # Shows that the manual has every key of a scenario. Those of `other_write` repeat the first write's.
-    guide = (ROOT / 'docs' / 'guide' / 'drill.md').read_text()
+    guide = (ROOT / 'examples' / 'drill' / 'README.md').read_text()
     table = (ROOT / 'src' / 'drill' / 'scenario' / 'scenario_table.c').read_text()
     keys = re.findall(r'\{\s*"([a-z_.]+)",\s*SCENARIO_', table)
     assert len(keys) > 40
@@ -347,7 +347,7 @@ def test_the_guide_has_everything():
 
 def test_the_first_scenario_of_the_guide(sandbox, start_gate, tmp_path):
     # Shows that the scenario which is enough to begin is one.
-    guide = (ROOT / 'docs' / 'guide' / 'drill.md').read_text()
+    guide = (ROOT / 'examples' / 'drill' / 'README.md').read_text()
     text = re.search(r'```yaml\n(.*?)```', guide, re.S)[1]
     gate = start_gate(None, (ROOT / 'examples' / 'actions.yaml').read_text().replace(':9000', f':{sandbox.port}'))
     text = text.replace('127.0.0.1:8080', f'127.0.0.1:{gate.port}').replace('127.0.0.1:9000',

@@ -22,7 +22,6 @@ from harness.waiting import eventually
 
 HERE = pathlib.Path(__file__).parent
 EXAMPLE = ROOT / 'examples/support-agent'
-GUIDE = ROOT / 'docs/guide/agents.md'
 README = EXAMPLE / 'README.md'
 GITLAB = ROOT / 'tests/interop/node_modules/@modelcontextprotocol/server-gitlab/dist/index.js'
 API_OF = {'refund': 'refunds', 'post_message': 'messages', 'send_email': 'emails', 'deploy': 'deployments',

@@ -127,6 +127,8 @@ def check_queue(request, shell, system, start_gateway):
     request.addfinalizer(api.stop)
     target = start_gateway(api) if start_gateway else api
     shell.variables['API_URL'] = f'http://127.0.0.1:{target.port}'
+    if start_gateway:
+        shell.variables['API_KEY'] = target.key('shop', 'worker')['key']
     worker = start(shell, *program, 'work')
     results = output(shell, *program, 'submit', *invoices).splitlines()[-1]
     api.check(invoices, json.loads(results), protected=bool(start_gateway))
