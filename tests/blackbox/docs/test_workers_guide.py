@@ -15,14 +15,18 @@ def test_guide_shows_the_examples_file():
 
 
 @pytest.mark.parametrize('same_user', [False, True])
-def test_changed_retry_on_another_worker_never_pays_again(start_gate, upstream, same_user):
+@pytest.mark.parametrize('has_api_keys', [False, True])
+def test_changed_retry_on_another_worker_never_pays_again(start_gate, upstream, has_api_keys, same_user):
     settings = yaml.safe_load(FILE)
     settings['upstreams']['default'].update(url=upstream.url, same_user=same_user)
+    if not has_api_keys:
+        settings['accounts'] = {'from': 'credential'}
     gate, mark = start_gate(config=json.dumps(settings)), upstream.mark()
 
     def pay(worker, task='job-1', token='first', headers=(), **fields):
         headers = [('Counterfoil-Task', task), ('Counterfoil-Attempt', worker), *headers]
-        headers.append(('Counterfoil-Key', gate.key('billing', worker)['key']))
+        if has_api_keys:
+            headers.append(('Counterfoil-Key', gate.key('billing', worker)['key']))
         return gate.post('/v1/payments', account=f'Bearer {token}', headers=headers, json={'at': 1, **fields}).status
 
     assert [pay('a'), pay('b'), pay('c', at=2), pay('d', headers=[('X-Worker', 'd')])] == [201, 201, 422, 422]

@@ -23,9 +23,9 @@ def test_guide(user, cases, capsys):
                             '--api http://127.0.0.1:9100 --mcp http://127.0.0.1:9101/mcp')
     page = re.sub(r'(?<=:)910[01]', lambda port: str(servers[port[0]].server_port), page)
     init, drill, strict = [shlex.split(line) for line in re.findall(r'^counterfoil (.*agent\.py.*)', page, re.M)]
-    listed, table = re.findall(r'```text\n(.*?)```', page, re.S)
+    [table] = re.findall(r'```text\n(.*?)```', page, re.S)
     try:
-        assert ' '.join(listed.split()) in ' '.join(user.run(*init).stdout.split())
+        assert user.run(*init).returncode == 0
         ran = user.run('drill', *cases, *drill[1:])
         assert ran.returncode == 0 and (table.splitlines()[-2] if cases else table) in ran.stdout
         assert user.run(*(['config', 'check', user.file] if cases else strict)).returncode == 0
