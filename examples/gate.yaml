@@ -9,9 +9,8 @@ version: 2
 # Address of the data listener, which clients connect to. Port 0 picks a free port. Changing
 # it requires a restart.
 listen: 127.0.0.1:8080
-# Address of the admin listener, which serves the admin API, console, metrics and health
-# checks. A non-loopback address requires admin_tls or insecure. Changing it requires a
-# restart.
+# Address of the admin API, console, metrics and health checks. A non-loopback address
+# requires admin_tls or insecure. Changing it requires a restart.
 admin: 127.0.0.1:8081
 # Directory for all stored data. Only one gateway can use it at a time. `serve` resolves the
 # file's relative paths from its working directory. `run` and `mcp` resolve them from the
@@ -33,8 +32,7 @@ allow_async_replication: false
 # requires a restart.
 never_promoted: []
 # never_promoted: [wal_archive, "reporting_*"]
-# Number of threads that serve requests. `cores` uses one per available CPU. Range: 1 to 64.
-# Changing it requires a restart.
+# Number of threads that serve requests. Range: 1 to 64. Changing it requires a restart.
 threads: cores
 
 # tls:
@@ -78,13 +76,12 @@ upstreams:
     # locks and budgets then stay valid. Nothing is sent to it.
     # moved_from: https://old.example.com
     # API profile that supplies this upstream's settings and actions: a name from
-    # `counterfoil config profiles`, or the path of a file. Your own settings override the
-    # profile's, and null removes one.
+    # `counterfoil config profiles`, or a file's path.
     # profile: stripe
     # Hosts that `counterfoil run` and the proxy listener intercept and send to this
     # upstream's url. A name without a port covers 443, 80 and the port of url. The host of
-    # url is the default. It is also added to a list, unless the upstream has a stored
-    # credential or shares that host with another.
+    # url is the default. A list includes it too, unless the upstream has a stored
+    # credential or shares that host.
     # hosts: [api.example.com]
     # Accounts that may use this upstream and read its stored results. Others get 403. The
     # default is `all`, but this setting is required with a credential or
@@ -100,10 +97,9 @@ upstreams:
     # Path below url that is tested during a pause, with a GET without credentials. Any
     # status below 500 passes. By default url itself is tested.
     # health: /health
-    # Timeout for one upstream request, from connecting to the last byte of the response, or
-    # for each gap in a streamed response. A write that times out after being sent has an
-    # unknown outcome. Unless it is set, a write with a downstream_key is resent after 30s,
-    # and finish shortens it. Range: 10ms to 1h.
+    # Timeout for one upstream request, or for each gap in a streamed response. A sent write
+    # then has an unknown outcome. Unless it is set, a write with a downstream_key is resent
+    # after 30s, and finish shortens it. Range: 10ms to 1h.
     # timeout: 10m
     # Timeout for connecting, including DNS and the TLS handshake. The default is capped at
     # timeout. Range: 10ms to 5m.
@@ -123,22 +119,20 @@ upstreams:
     # Egress proxy for this upstream: an http, https, socks5 or socks5h URL, optionally with
     # user:password@. The http_proxy and https_proxy environment variables are ignored.
     # proxy: http://proxy.example.com:3128
-    # Forward the caller's Host header instead of the host in url. Needed when requests are
-    # signed over the host, as with AWS SigV4.
+    # Forward the caller's Host header, for signatures that cover it, such as AWS SigV4.
     preserve_host: false
     # Decimal places (0 to 4) of the currencies for which this upstream differs from ISO
     # 4217.
     # currency_digits: {IDR: 0, ISK: 2}
     # Maximum number of open connections to this upstream, across all threads. By default
-    # the pool follows demand, as far as the open file limit and limits.memory allow. Range:
-    # 1 to 65536.
+    # only open files and limits.memory limit it. Range: 1 to 65536.
     # max_connections: 256
     # Header in which this upstream accepts an idempotency key for every write. If only some
     # endpoints honour it, set it on those actions instead. In a profile it covers only
     # POST.
     # downstream_key: Idempotency-Key
     # How long the upstream remembers an idempotency key, counted from the first attempt.
-    # Take it from the upstream's documentation. Range: 1s to forever.
+    # Range: 1s to forever.
     downstream_key_for: 24h
     # Overrides client_mode for this upstream. With a profile it is `transparent`, unless
     # the top-level setting is given. One of: auto | native | transparent.
@@ -154,7 +148,7 @@ upstreams:
     # action or `undeclared: deny`.
     # creates: [PUT /tickets/update_many]
     # Other prefixes of the same API. With [/api/v3], the route POST /issues also matches
-    # POST /api/v3/issues. A probe uses the prefix of its write.
+    # POST /api/v3/issues.
     # base_paths: ["/tenants/{tenant}"]
     # Like an action's failed_when, for every write to this upstream.
     # failed_when: [{at: /ok, is: false}]
@@ -204,13 +198,12 @@ upstreams:
       # header: X-Api-Key
 
 accounts:
-  # Where a listener gets a request's account. `key` uses an API key from `counterfoil key
-  # create`, sent as a bearer token or in Counterfoil-Key. `jwt` uses a claim of a verified
-  # JWT. `header` uses a header that a trusted proxy sets. `credential` makes each distinct
-  # credential an account, without verifying it. One of: credential | key | jwt | header.
+  # Where a listener gets a request's account: an API key (a bearer token or
+  # Counterfoil-Key), a verified JWT's claim, or a trusted proxy's header. `credential`
+  # makes each distinct credential an account, without verifying it. One of: credential |
+  # key | jwt | header.
   from: key
-  # Headers besides Authorization that carry the caller's credential, such as X-Api-Key. A
-  # request with another value is another caller's.
+  # Headers besides Authorization that carry the caller's credential, such as X-Api-Key.
   # credential_headers: [X-Api-Key]
   # Headers that select a tenant, such as Stripe-Account. Each value has its own business
   # keys and stored responses. Approvers see the value.
@@ -243,20 +236,20 @@ accounts:
     # account_claim: org_id
     # Claim that identifies the agent within the account, as a name or a JSON pointer.
     agent_claim: sub
-    # Claims that a JWT must have, each with its allowed values. A claim is a name or a JSON
-    # pointer, and values are compared exactly. The proxy listener needs at least one.
+    # Claims that a JWT must have, by name or JSON pointer, each with its exact allowed
+    # values. The proxy listener needs at least one.
     # require: {/kubernetes.io/namespace: [payroll, support]}
     # Allowed clock skew between the issuer and the gateway. Range: 0s to 5m.
     tolerance: 30s
 
   # header:
-    # Header that identifies the account. It is accepted only from accounts.header.trusted.
+    # Header that identifies the account.
     # account: X-Account
     # Header that identifies the agent within the account. Without it, each account has one
     # agent.
     # agent: X-Agent
     # IP addresses and CIDR ranges allowed to set the account and agent headers. Requests
-    # from other addresses get 401. Neither header is forwarded upstream.
+    # from other addresses get 401.
     # trusted: [127.0.0.1, 10.0.0.0/8]
 
 auth:
@@ -269,17 +262,16 @@ auth:
     cache: 30s
     # Timeout for one credential check. Range: 10ms to 5m.
     timeout: 5s
-    # What to do when the check is inconclusive. `refuse` returns 503, and the caller can
-    # retry. `allow` serves the request. One of: refuse | allow.
+    # What to do when the check is inconclusive. `refuse` returns 503. One of: refuse |
+    # allow.
     if_unknown: refuse
 
 tokens:
   # Request header that carries the idempotency key. If this is not set, X-Idempotency-Key
   # also counts.
   # header: Idempotency-Key
-  # Headers that may differ between a request and its retries or status queries, in addition
-  # to built-in ones such as request ids and dates. A final `*` matches any text. Never list
-  # a header that identifies a caller.
+  # Further headers that a retry or status query may change. A final `*` matches any text.
+  # Never list a header that identifies a caller.
   # ignore_headers: [X-Worker, X-Debug-*]
   # Cookies that a retry may change, in addition to built-in routing and analytics cookies.
   # ignore_cookies: [lb_node]
@@ -298,11 +290,10 @@ tokens:
   # to 1000000.
   max_waiters: 1000
 
-# How to handle writes that match no action. `record` sends and records each one, so a retry
-# executes again. `keyed` protects those with an idempotency key and records the rest.
-# `pass` only sends them, and `deny` rejects them. The default is `keyed` on the data
-# listener, and `record` for runs, wrappers and the proxy listener. It is required with a
-# stored credential or an approval. One of: pass | deny | record | keyed.
+# How to handle writes that match no action. `record` sends and records each one. `keyed`
+# also protects those with an idempotency key. `pass` only sends them, and `deny` rejects
+# them. The default is `keyed` on the data listener, and `record` elsewhere. It is required
+# with a stored credential or an approval. One of: pass | deny | record | keyed.
 # undeclared: keyed
 # Whether a background gateway counts the business keys, locks and budgets of `serve` or a
 # very old store as this file's. `check` decides by where each write went, and rejects a
@@ -326,15 +317,15 @@ websockets: []
 # request a 2xx. `auto` is transparent only for recognised SDKs. One of: auto | native |
 # transparent.
 client_mode: transparent
-# With `json`, the gateway's errors are sent as application/json unless Accept names
-# application/problem+json, and also have their text in `description`. Some SDKs show it
-# only then. Defaults to `problem`. One of: problem | json.
+# With `json`, the gateway's errors are application/json, unless Accept asks for a problem
+# document. Some SDKs show their text only then. Defaults to `problem`. One of: problem |
+# json.
 # error_format: json
 
 statuses:
   # Upstream statuses that prove the request was not executed, so its retry is sent. Add 503
-  # only if no proxy or timeout handler can return it after the write. A status listed in
-  # one of these lists is removed from the defaults of the others. Range: 300 to 599.
+  # only if no proxy can return it after the write. A listed status leaves the other lists'
+  # defaults. Range: 300 to 599.
   not_sent: [429]
   # Upstream statuses after which the outcome is unknown. Unregistered 5xx statuses, such as
   # 520, are treated like 500. 503 is unknown unless another list has it. Range: 300 to 599.
@@ -365,9 +356,8 @@ notify:
   # Where notifications are posted: your own webhook, a Slack incoming webhook or an ntfy
   # topic. Deliveries are retried with backoff.
   # url: https://chat.example.com/hooks/approvals
-  # `webhook` posts one JSON event at a time, signed according to Standard Webhooks. `slack`
-  # and `ntfy` post a readable message with a link to the console, and summarize a burst in
-  # one message. One of: webhook | slack | ntfy.
+  # `webhook` posts JSON events, signed according to Standard Webhooks. `slack` and `ntfy`
+  # post readable messages with a link to the console. One of: webhook | slack | ntfy.
   format: webhook
   # What to report: approval requests, unknown outcomes that reconciliation cannot settle,
   # the pause after a restore, an upstream's pause, and a cap's first refusal in a period.
@@ -392,16 +382,15 @@ notify:
 
 preview:
   # Show operators the requests of unknown writes, held retries and possible repeats. Values
-  # that look like credentials are masked. A preview is limited in size, encrypted at rest
-  # and purged with its operation.
+  # that look like credentials are masked. Previews are encrypted at rest.
   requests: true
 
 limits:
   # Maximum body size of a protected request, before and after decompression. Larger
   # requests get 413. If it is not set, wrapped MCP tools take 32 MiB. Range: 1 to 1GiB.
   max_body: 1MiB
-  # Maximum response size stored for replay. A larger response is relayed in full, but only
-  # its status, headers, length and digest are stored. Range: 0 to 1GiB.
+  # Maximum response size stored for replay. A larger response is relayed, but its body is
+  # not stored. Range: 0 to 1GiB.
   max_response: 1MiB
   # Maximum combined size of the request line and headers. Larger requests get 431. Range:
   # 1KiB to 128KiB.
@@ -422,8 +411,8 @@ limits:
   head_timeout: 10s
   # How long a request body can stall before the request gets 408. Range: 100ms to 1h.
   body_timeout: 30s
-  # Maximum total duration of a response that is forwarded as it arrives. The upstream's
-  # timeout limits the gaps in it. Range: 1s to forever.
+  # Maximum total duration of a response that is forwarded as it arrives. Range: 1s to
+  # forever.
   stream_timeout: 24h
   # How long a WebSocket stays open without traffic in either direction. Range: 1s to 30d.
   websocket_idle_timeout: 1h
@@ -433,9 +422,8 @@ limits:
 
 # master_key:
   # File with the master key for encryption at rest (32 bytes or 64 hex digits), readable
-  # only by its owner. If no master_key setting is given, the first start creates
-  # keys/master.key in the data directory, so anyone with a copy of that directory can
-  # decrypt it. Back up the master key separately.
+  # only by its owner. By default it is keys/master.key in the data directory, so anyone
+  # with a copy of that directory can decrypt it. Back up the master key separately.
   # file: /etc/counterfoil/master.key
   # Name of a systemd credential (LoadCredentialEncrypted=) that contains the master key, in
   # place of master_key.file.
@@ -445,25 +433,23 @@ limits:
   # passphrase_file: /run/secrets/counterfoil-passphrase
 
 audit:
-  # Name of the audit log, used in its checkpoints and signing key. It cannot contain spaces
-  # or +, and cannot change once the log exists. By default a name is generated for each new
-  # data directory. Changing it requires a restart.
+  # Name of the audit log, used in its checkpoints and signing key. It is generated by
+  # default, and cannot change once the log exists. Changing it requires a restart.
   # origin: counterfoil.example.com/payments
   # Sign a checkpoint after this many new audit entries. Range: 1 to 1000000. Changing it
   # requires a restart.
   checkpoint_entries: 1000
-  # Also sign a checkpoint this long after the previous one, if there are new entries. Until
-  # a checkpoint covers an entry, someone with access to the machine could alter it
-  # undetected. Range: 100ms to 1h. Changing it requires a restart.
+  # Also sign new entries after this time. Until then, someone with access to the machine
+  # could alter them undetected. Range: 100ms to 1h. Changing it requires a restart.
   checkpoint_interval: 10s
   # Directories and URLs that receive a copy of each checkpoint. Use storage that this
   # machine's owner cannot rewrite, and do not share it between gateways. A URL must be
   # https except on loopback. The gateway does not start from a data directory older than
   # its anchors. Changing it requires a restart.
   # anchors: [/mnt/elsewhere/counterfoil, https://anchor.example.com/counterfoil]
-  # Witnesses (c2sp.org/tlog-witness) that cosign each checkpoint after verifying that the
-  # log is append-only. Each entry is the base URL for /add-checkpoint, a space and the
-  # witness's public key. Changing it requires a restart.
+  # Witnesses (c2sp.org/tlog-witness) that cosign each checkpoint. Each entry is the base
+  # URL for /add-checkpoint, a space and the witness's public key. Changing it requires a
+  # restart.
   # witnesses: [https://witness.example.com witness.example.com+7e62d793+BHm1Vi6P5lT5QHixEuipi6eQH4U65pW+1+DjkQutBJZk]
   # How often the audit log starts a new key epoch and erases the old signing key. If only
   # `audit.keep` is set, the default is a quarter of it. Range: 1m to forever. Changing it
@@ -476,9 +462,8 @@ audit:
   # log's keys instead of the database. Erased keys then do not survive in database backups
   # or the write-ahead log. Changing it requires a restart.
   # key_directory: /mnt/shared/counterfoil-keys
-  # How often the gateway verifies its whole audit log, like `counterfoil audit verify`, and
-  # reports the result in its log and metrics. `forever` disables periodic verification.
-  # Range: 1s to forever. Changing it requires a restart.
+  # How often the gateway verifies its whole audit log, and reports the result in its log
+  # and metrics. Range: 1s to forever. Changing it requires a restart.
   verify: forever
 
 log:
@@ -488,8 +473,7 @@ log:
   requests: true
 
 mcp:
-  # How long a tool call waits for its write before it returns `running`. Clients commonly
-  # give up after 60s. Range: 0s to 10m.
+  # How long a tool call waits for its write before it returns `running`. Range: 0s to 10m.
   wait: 45s
   # How long a wrapped server may take for a write before its outcome is unknown. Range:
   # 100ms to 24h.
@@ -580,7 +564,7 @@ mcp:
         # Required by an approval, cap or budget, and otherwise minor. One of: minor |
         # major.
         # unit: minor
-        # Reject requests that omit the field. Defaults to false.
+        # Reject requests that omit the field.
         # required: true
         # Minimum value of an integer, decimal or money field, in the field's unit.
         # minimum: 1
@@ -597,19 +581,18 @@ mcp:
         # Maximum string length, in characters. Range: 0 to 1000000.
         # max_length: 20
         # Regular expression (Perl-style or POSIX extended) that a string must match. Use ^
-        # and $ to match the whole string. Validation fails if matching reaches the work
-        # limit.
+        # and $ to match the whole string.
         # pattern: "^INV-[0-9]+$"
       # speed:
         # type: string
         # Allowed values of a string, integer or decimal field.
         # enum: [normal, instant]
-        # The value that the upstream uses when the field is omitted. Omitting the field and
-        # sending this value count as the same request.
+        # The upstream's default. Omitting the field and sending this value count as the
+        # same request.
         # default: normal
       # note:
         # type: string
-        # Accept null as a value, distinct from omitting the field. Defaults to false.
+        # Accept null as a value, distinct from omitting the field.
         # nullable: true
         # Hide the value in logs, errors and listings. It is not removed from stored
         # responses.
@@ -653,8 +636,7 @@ mcp:
       # of unique.by. Default: false.
       # ignore_case: false
     # opens_budget:
-      # Open a budget when the action succeeds. This is the JSON pointer to the budget's ID
-      # in the response, optionally prefixed with `response`.
+      # Open a budget when the action succeeds, with the ID at this pointer.
       # id: response/id
       # Money field that sets the budget's total.
       # amount: amount
@@ -662,14 +644,12 @@ mcp:
       # Range: 1s to forever. Default: forever.
       # for: forever
     # response:
-      # JSON pointer to the upstream's resource ID in the response. The ID is stored with
-      # the operation.
+      # JSON pointer to the upstream's resource ID in the response.
       # reference: /id
       # JSON pointer to the created resource's URL or path in the response.
       # resource: /url
-    # Conditions on the response body that mark the operation as failed, even with a success
-    # status. Any one is enough. List only definitive failures, because a failed operation
-    # can be submitted again.
+    # Conditions on the response body, any of which means failure despite a success status.
+    # List only definitive failures, because the retry is sent.
     # failed_when: [{at: /status, is: failed}, {at: /error}]
     # Shorthand for downstream_key.header.
     # downstream_key:
@@ -677,8 +657,7 @@ mcp:
       # See also `from`. Defaults to the upstream's downstream_key.
       # header: Idempotency-Key
       # How long the upstream remembers an idempotency key, counted from the first attempt.
-      # After that the gateway no longer relies on it to resend. Range: 1s to forever.
-      # Default: 24h.
+      # Resends end then. Range: 1s to forever. Default: 24h.
       # for: 24h
       # With `true`, only a client's retry resends a write. With `false`, the gateway also
       # resends it in the background, even if its client has made it again. The default is
@@ -702,8 +681,7 @@ mcp:
         # Restores the envelope of the write's response. With `payment`, the client gets
         # {"payment": RESOURCE}.
         # wrap: payment
-        # Status returned to the caller, and in replays, when the probe finds the resource.
-        # Range: 200 to 299. Default: 200.
+        # Status of the recovered response. Range: 200 to 299. Default: 200.
         # as: 201
       # absent:
         # Statuses of a probe response that can prove the resource does not exist. Without
@@ -715,10 +693,9 @@ mcp:
         # JSON pointers that mark a partial or paged result. An empty result is inconclusive
         # if one of them is set; false, zero and empty values are harmless.
         # incomplete: [/meta/more]
-        # Harmless things that would make an empty result inconclusive. /unread or /counts/*
-        # ignores a part of the response, and a bare name ignores a header. ?name leaves a
-        # query parameter of the write out of the probe. request/due_on declares that this
-        # date cannot hide the write from a scan.
+        # What an empty result may have: a part of the response, such as /counts/*, or a
+        # header's name. ?name leaves the write's query parameter out of the probe.
+        # request/due_on declares that this date cannot hide the write from a scan.
         # ignore: [/unread]
       # How long a write may take to appear. Until then, an empty result proves nothing.
       # Allow for the upstream's longest processing time and search index lag. Range: 0s to
@@ -803,12 +780,11 @@ mcp:
       # artifact: {type: reference, required: true}
       # expected_version: {type: integer}
     # lock:
-      # Fields, JSON pointers or route parameters that identify the resource to lock. One
-      # operation owns the lock at a time. Locks are case-insensitive and shared between
-      # actions.
+      # Fields, JSON pointers or route parameters that identify the resource to lock. Locks
+      # are case-insensitive and shared between actions.
       # on: [environment, service]
-      # Resource type of the lock. Defaults to the names in lock.on. Use the same value in
-      # actions that identify one resource by different field names.
+      # Resource type, for actions that name one resource by different fields. Defaults to
+      # the names in lock.on.
       # resource: deployments
       # With `account`, each account has its own locks. With `global`, all accounts share
       # them, and the owner is not revealed to other accounts. One of: account | global.
@@ -820,8 +796,8 @@ mcp:
       # Integer field with the resource version that the caller expects. Each success
       # increments the version, and a request with a different version is rejected.
       # version: expected_version
-      # Header that sends the lock's fencing token to the upstream. The token only
-      # increases, so the upstream can reject a late request from an earlier owner.
+      # Header for the lock's fencing token, with which the upstream can reject an earlier
+      # owner's late request.
       # fencing: X-Fencing-Token
     # job:
       # JSON pointer to the state in a job's status response, for upstreams that return 202
@@ -844,9 +820,8 @@ mcp:
       # give_up: 24h
       # Timeout for one poll. Range: 10ms to 5m. Default: 10s.
       # timeout: 10s
-    # `sync` sends the request while the caller waits. `outbox` stores it, returns 202 to
-    # native clients at once, and sends it in the background with retries. One of: sync |
-    # outbox. Default: sync.
+    # `sync` sends the request while the caller waits. `outbox` stores it, and sends it in
+    # the background with retries. One of: sync | outbox. Default: sync.
     # dispatch: outbox
     # approval:
       # When a request needs approval before it is sent. Use `always`, or a list of
@@ -891,16 +866,15 @@ mcp:
   # events.paid:
     # route: POST /v1/events
     # inbox:
-      # How the sender signs webhooks and where it puts the event ID. `standard` is Standard
-      # Webhooks, with webhook-* or svix-* headers. One of: standard | stripe | github |
-      # shopify | slack. Default: standard.
+      # How the sender signs webhooks. `standard` is Standard Webhooks, with webhook-* or
+      # svix-* headers. One of: standard | stripe | github | shopify | slack. Default:
+      # standard.
       # scheme: standard
       # For inbound webhooks, the JSON pointer to the event ID, which serves as the
       # idempotency key. The default depends on inbox.scheme.
       # id: /event/id
       # Files with the sender's signing secrets, one per line and at most 8 in total,
-      # readable only by their owner (mode 0600). A signature from any of them is accepted,
-      # which allows rotation.
+      # readable only by their owner (mode 0600). Any of them is accepted.
       # secrets: [/etc/counterfoil/events.secret]
       # Maximum difference between a signature's timestamp and the current time. Events are
       # stored for at least 7 days to detect redeliveries. Range: 1s to 24h. Default: 5m.
@@ -964,9 +938,8 @@ mcp:
         # How far before the first attempt the scan and {since} reach, to allow for clock
         # skew. Range: 10s to 30d. Default: 5m.
         # margin: 5m
-        # How to request the next page: by the Link header, a cursor from the body, a page
-        # number or an item offset. One of: none | link | cursor | page | offset. Default:
-        # none.
+        # How to request the next page. `link` uses the Link header. One of: none | link |
+        # cursor | page | offset. Default: none.
         # paging: page
         # Query parameter, or JSON pointer into probe.with, that takes the cursor, page
         # number or offset.
@@ -982,8 +955,7 @@ mcp:
         # Default: 20.
         # max_pages: 20
         # Declares that the list shows every write within probe.settle, and that its items
-        # keep their order. Only then can the scan prove absence and let the request be sent
-        # again. Default: false.
+        # keep their order. Only then can the scan prove absence. Default: false.
         # consistent: true
   # messages.post:
     # route: POST /v1/messages
@@ -1020,8 +992,7 @@ mcp:
         # JSON pointer to a flag in the response that announces more pages.
         # more: /has_more
         # Declares that the next page starts after an item, as with starting_after=ID, so no
-        # item is skipped. Without it, only the first page of such a list can prove absence.
-        # Default: false.
+        # item is skipped. Default: false.
         # keyset: true
   # cards.create:
     # route: POST /v1/cards
@@ -1090,9 +1061,8 @@ mcp:
     # Conditions like those of failed_when, under which the write may or may not have
     # executed. They override failed_when and the status.
     # unknown_when: [{at: /errors/0/type, is: internal}]
-    # Conditions like those of failed_when that mean `already exists`. If an earlier attempt
-    # of this write may have created the resource, the probe fetches the result. Otherwise
-    # the write fails.
+    # Conditions like those of failed_when that mean `already exists`. The write fails,
+    # unless an earlier send may have created the resource.
     # exists_when:
       # - at: /errors/0/message
         # Match if the response has a string that contains this text, in any letter case.
@@ -1123,8 +1093,7 @@ mcp:
     # failed_when:
       # - at: /content/0/text
         # Match if an MCP tool's result has isError, and the first 1 KiB of its text at `at`
-        # fits this glob. Unlike `contains`, it never matches a success that quotes the
-        # text.
+        # fits this glob. It never matches a success.
         # tool_error: Unknown recipient*
     # probe:
       # For an action with tool: a read-only tool of the same server, in place of probe.get
@@ -1174,8 +1143,8 @@ mcp:
       # write without an ID: an identical request is a retry until a client has the result.
       # One of: task | content.
       # per: task
-      # Route parameters to leave out of the business key, which otherwise contains the
-      # whole path. List those that a retry generates anew, such as txn in PUT /send/{txn}.
+      # Route parameters to leave out of the business key, because a retry generates them
+      # anew, such as txn in PUT /send/{txn}.
       # without: [report_id]
     # Body and query fields that a retry may change, such as memo or /items/*/note. That
     # retry gets the first result, and its own values are discarded. Requires unique.

@@ -56,9 +56,8 @@ const struct command command_console = {
 	.name = "console",
 	.summary = "prints a single-use sign-in link for the web console",
 	.usage = "[--data DIR] [--config FILE]",
-	.text = "The link signs you in as an operator. It is valid for one hour, or until the\n"
-		"gateway is stopped or replaced. The background gateway of run and mcp is\n"
-		"started if needed, and stays up for the link.\n",
+	.text = "The link signs you in as an operator, within an hour. The background gateway of\n"
+		"run and mcp is started if needed.\n",
 	.options = options,
 	.option_count = sizeof(options) / sizeof(options[0]),
 	.run = run,

@@ -267,10 +267,9 @@ static const struct command command_revoke = {
 	.name = "key revoke",
 	.summary = "revokes an API key immediately",
 	.usage = "KEY [--why TEXT] [--json]",
-	.text = "KEY is the API key's ID (key_…), not the secret. Requests with it then get 401,\n"
-		"including replays and requests that are already waiting. Its operations "
-		"continue;\n"
-		"use op cancel for those that have not been sent.\n",
+	.text = "KEY is the API key's ID (key_…), not the secret. Even replays and waiting\n"
+		"requests then get 401. Its operations continue; use op cancel for those that\n"
+		"have not been sent.\n",
 	.options = revoke_options,
 	.option_count = sizeof(revoke_options) / sizeof(revoke_options[0]),
 	.operands_min = 1,

@@ -226,8 +226,8 @@ static const struct command command_list = {
 	.name = "secret list",
 	.summary = "lists secret names, when each was set and the upstreams that use it",
 	.usage = "[--json]",
-	.text = "Includes secrets that are configured but not set. No requests are sent to an\n"
-		"upstream until its secret is set.\n",
+	.text = "Includes secrets that are configured but not set. Their upstreams get no\n"
+		"requests.\n",
 	.options = secret_options,
 	.option_count = sizeof(secret_options) / sizeof(secret_options[0]),
 	.run = run_list,

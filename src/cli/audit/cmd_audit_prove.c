@@ -258,11 +258,9 @@ const struct command command_audit_prove = {
 	.name = "audit prove",
 	.summary = "writes inclusion proofs that can be verified with the public key",
 	.usage = "OP | --entry N [--since CHECKPOINT] [--data DIR] [--out DIR] [--config FILE]",
-	.text = "Writes entry-N.tlog-proof (c2sp.org/tlog-proof) for each entry, containing the\n"
-		"encrypted entry and a checkpoint. --since adds since-SIZE.tlog-consistency.\n"
-		"Verify either offline with counterfoil audit verify --proof. Each checkpoint is\n"
-		"signed with its epoch's key, so for an epoch N above 0 include "
-		"keys/audit.N.vkey.\n",
+	.text = "Writes entry-N.tlog-proof for each encrypted entry, and with --since also\n"
+		"since-SIZE.tlog-consistency. Check them with counterfoil audit verify --proof.\n"
+		"An epoch N above 0 needs keys/audit.N.vkey.\n",
 	.options = prove_options,
 	.option_count = sizeof(prove_options) / sizeof(prove_options[0]),
 	.operands_max = 1,

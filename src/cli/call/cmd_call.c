@@ -102,9 +102,7 @@ enum { TOKEN_TASK, TOKEN_STEP, TOKEN_NEW, TOKEN_JOURNAL };
 static const struct command_option token_options[] = {
 	{"--task", "TASK", "workflow name, up to 255 bytes; the same on every run"},
 	{"--step", "STEP", "name of one action in the workflow, up to 255 bytes"},
-	{"--new", NULL,
-	 "start a new action with a new idempotency key; if the\n"
-	 "previous one failed, it is recorded as a retry of that one"},
+	{"--new", NULL, "start a new action with a new idempotency key"},
 	{"--journal", "FILE", "journal file (default: see counterfoil help call)"},
 };
 

@@ -252,12 +252,9 @@ const struct command command_backup = {
 	.name = "backup",
 	.summary = "copies the store, its vault and the audit log into one file",
 	.usage = "FILE [--data DIR | --config FILE] [--json]",
-	.text = "Run it on the gateway's host. A running gateway keeps accepting writes, and "
-		"needs\n"
-		"free space in DIR for a temporary copy of its database. FILE must not exist. It "
-		"is\n"
-		"private to its owner and appears only when complete. For PostgreSQL, use "
-		"pg_dump.\n",
+	.text = "Run it on the gateway's host. A running gateway keeps accepting writes, and\n"
+		"needs space in DIR for a copy of its database. FILE must not exist. For\n"
+		"PostgreSQL, use pg_dump.\n",
 	.options = options,
 	.option_count = sizeof(options) / sizeof(options[0]),
 	.operands_min = 1,

@@ -170,8 +170,7 @@ static const struct command command_rotate = {
 	.name = "vault rotate",
 	.summary = "adds a data key for encrypting new data",
 	.usage = "[--config FILE] [--data DIR]",
-	.text = "Older keys are kept to decrypt existing data. A running gateway starts using the\n"
-		"new key when it reloads its configuration (SIGHUP).\n",
+	.text = "Older keys still decrypt existing data. A running gateway needs SIGHUP.\n",
 	.options = where_options,
 	.option_count = sizeof(where_options) / sizeof(where_options[0]),
 	.run = run_rotate,
@@ -182,10 +181,10 @@ static const struct command command_rewrap = {
 	.summary = "replaces the master key",
 	.usage = "[--config FILE] [--data DIR]\n"
 		 "           [--to-file FILE | --to-credential NAME | --to-passphrase-file FILE]",
-	.text = "Re-encrypts the data keys with a new master key. Stored data and a running\n"
-		"gateway are unaffected. By default a new key is generated in keys/master.key.\n"
-		"If you supply the key, update master_key in the configuration before the gateway\n"
-		"restarts or reloads. The old key still opens older copies of vault.json.\n",
+	.text = "Only the data keys are re-encrypted. By default a new master key is generated in\n"
+		"keys/master.key. If you supply the key, update master_key in the configuration\n"
+		"before the gateway restarts or reloads. The old key still opens older copies of\n"
+		"vault.json.\n",
 	.options = rewrap_options,
 	.option_count = sizeof(rewrap_options) / sizeof(rewrap_options[0]),
 	.run = run_rewrap,

@@ -70,9 +70,8 @@ const struct command command_drill_init = {
 	.name = "drill init",
 	.summary = "generates a scenario, interactively or from OpenAPI",
 	.usage = "URL [OPTIONS]",
-	.text = "URL is the API's base URL; no request is sent to it. On a terminal, you are\n"
-		"prompted for missing options. --openapi generates one scenario per POST,\n"
-		"separated by \"---\" lines; --write \"POST /path\" selects one.\n",
+	.text = "URL is the API's base URL; no request is sent to it. A terminal asks for missing\n"
+		"options. --openapi generates one scenario per POST, unless --write selects one.\n",
 	.options = options,
 	.option_count = sizeof(options) / sizeof(options[0]),
 	.operands_min = 1,

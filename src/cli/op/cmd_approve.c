@@ -325,10 +325,9 @@ const struct command command_deny = {
 	.name = "deny",
 	.summary = "denies an operation that is awaiting approval",
 	.usage = "OP --why TEXT [--fingerprint F] [--json]",
-	.text = "A single denial is final: the request is never sent, and retries report the\n"
-		"denial. To ask again, use a new idempotency key. If the file gives the\n"
-		"write a business key, use op repeat --free-key instead.\n"
-		"Exit status: 0 denial recorded, 1 not recorded, 2 usage error.\n",
+	.text = "A single denial is final. To ask again, use a new idempotency key, or free the\n"
+		"write's business key with op repeat --free-key. Exit status: 0 denial recorded,\n"
+		"1 not recorded, 2 usage error.\n",
 	.options = deny_options,
 	.option_count = sizeof(deny_options) / sizeof(deny_options[0]),
 	.operands_min = 1,

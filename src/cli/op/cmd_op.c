@@ -623,11 +623,8 @@ static const struct command command_release = {
 	.name = "op release",
 	.summary = "force-releases an operation's lock",
 	.usage = "OP --why TEXT [--json]",
-	.text = "The next waiting operation gets the lock. The released operation keeps its "
-		"state,\n"
-		"and its write may still take effect unless the upstream checks fencing tokens.\n"
-		"If you can determine the outcome, prefer op resolve, which also releases the "
-		"lock.\n",
+	.text = "The operation keeps its state, and its write may still take effect unless the\n"
+		"upstream checks fencing tokens. If you know the outcome, prefer op resolve.\n",
 	.options = release_options,
 	.option_count = sizeof(release_options) / sizeof(release_options[0]),
 	.operands_min = 1,

@@ -34,9 +34,9 @@ const struct command command_op_erase = {
 	.usage = "OP --why TEXT [--json]",
 	.text = "Deletes the bodies, summary, previews and searchable values of OP, including the\n"
 		"text of its business key. This is audited, and cannot be undone.\n\n"
-		"Its keys stay reserved, so a retry that would have been replayed gets 410 and is\n"
-		"not sent. Its path, idempotency key, reference, budgets and caps also stay.\n"
-		"Earlier audit entries and backups do not change.\n",
+		"Its keys stay reserved, so a retry gets 410. Its path, idempotency key,\n"
+		"reference, budgets and caps also stay. Earlier audit entries and backups do not\n"
+		"change.\n",
 	.options = erase_options,
 	.option_count = sizeof(erase_options) / sizeof(erase_options[0]),
 	.operands_min = 1,

@@ -34,9 +34,8 @@ const struct command command_op_repeat = {
 	.name = "op repeat",
 	.summary = "lets a write run again, as after a refund",
 	.usage = "OP [--free-key] [--why TEXT] [--json]",
-	.text = "Use --free-key when the effect of OP was undone, as with a voided payment. The\n"
-		"next write with its business key is then sent. The command itself sends "
-		"nothing.\n\n"
+	.text = "Use --free-key when the effect of OP was undone. The next write with its\n"
+		"business key is then sent.\n\n"
 		"Without --free-key, it lets the writes run that get upgrade-hold or\n"
 		"upgrade-repeat because of OP.\n"
 		"If OP is unknown, check the upstream first, because both may take effect.\n",

@@ -64,9 +64,7 @@ static const struct command_option resolve_options[] = {
 	{"--yes", NULL, "do not ask for confirmation"},
 	{"--all", NULL, "select every unknown operation"},
 	{"--state", "unknown", "the same as --all"},
-	{"--since", "TIME",
-	 "select those created since this time: RFC 3339,\ntoday, yesterday, or a duration such as "
-	 "1h"},
+	{"--since", "TIME", "select those created since this time, as in op list"},
 	{"--until", "TIME", "select those created before this time"},
 	{"--action", "NAME", "select by action"},
 	{"--account", "ACCOUNT", "select by account"},

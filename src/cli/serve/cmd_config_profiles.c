@@ -33,9 +33,7 @@ const struct command command_config_profiles = {
 	.name = "config profiles",
 	.summary = "lists the built-in API profiles, or prints one",
 	.usage = "[NAME]",
-	.text = "Use a profile with `profile: NAME` on an upstream, or with `--profile NAME`. To\n"
-		"write your own, save a printed one to a file and give its path instead of a "
-		"name.\n",
+	.text = "Use one with `profile: NAME` on an upstream, or with `--profile NAME`.\n",
 	.operands_max = 1,
 	.run = run,
 };

@@ -347,9 +347,8 @@ const struct command command_run_agent = {
 		"the file. Without a file or --profile, the run only lists the command's hosts.\n\n"
 		"The command must obey HTTPS_PROXY, or run on Node.js, Python or Java. It must\n"
 		"not pin certificates. Only the hosts of the file and options are decrypted.\n\n"
-		"A report goes to stderr. The exit status is the command's, or 126 if it cannot\n"
-		"be executed and 127 if it is not found. A local run then waits for the writes\n"
-		"that the gateway is finishing, and exits 1 instead of 0 if one was not made.\n",
+		"A report goes to stderr. The exit status is the command's, or 126 or 127 if it\n"
+		"cannot start. It is 1 instead of 0 if the gateway fails to finish a write.\n",
 	.options = options,
 	.option_count = sizeof(options) / sizeof(options[0]),
 	.takes_program = true,

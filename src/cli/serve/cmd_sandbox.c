@@ -35,13 +35,10 @@ const struct command command_sandbox = {
 	.name = "sandbox",
 	.summary = "runs a sandbox API for trying out the gateway",
 	.usage = "[--listen ADDRESS]",
-	.text = "Serves tickets, payments, payment_intents, refunds, deployments, rollbacks and\n"
-		"orders under /v1, and webhooks at /hooks/NAME. It does not deduplicate writes.\n"
-		"GET /effects counts the effects; DELETE /effects resets all data.\n\n"
-		"Inject faults with PUT /faults or a Sandbox-Fault header on a write: drop, "
-		"reset,\n"
-		"half, hang, hang;work, decline, delay=MS, hide=MS, twice, status=N,\n"
-		"status=N;work. See counterfoil(1).\n",
+	.text = "Serves tickets, payments, refunds, deployments and more under /v1. It does not\n"
+		"deduplicate writes. GET /effects counts them, and DELETE /effects resets it.\n\n"
+		"A Sandbox-Fault header on a write injects a fault, such as drop, delay=MS or\n"
+		"status=N. counterfoil(1) lists all endpoints and faults.\n",
 	.options = options,
 	.option_count = sizeof(options) / sizeof(options[0]),
 	.run = run,

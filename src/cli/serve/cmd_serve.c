@@ -250,10 +250,8 @@ const struct command command_serve = {
 		"clients need no API key. A write without that header is sent every time. The\n"
 		"store is in COUNTERFOIL_DATA, or in ./counterfoil-data if that exists or the\n"
 		"port is 0. Otherwise each user has one for each listening address.\n\n"
-		"Prints the listeners' addresses, and then logs JSON lines to stderr. A terminal\n"
-		"also gets a console sign-in link, which works once within an hour.\n\n"
-		"SIGHUP reloads the file, unless it is invalid. SIGTERM finishes the requests in\n"
-		"flight and exits 0.\n",
+		"It logs JSON lines to stderr. A terminal also gets a console sign-in link.\n\n"
+		"SIGHUP reloads the file. SIGTERM finishes the requests in flight.\n",
 	.options = options,
 	.option_count = sizeof(options) / sizeof(options[0]),
 	.run = run,

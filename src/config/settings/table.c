@@ -30,8 +30,8 @@ static const struct setting listener_rows[] = {
 	 .at = IN(admin),
 	 .default_value = "127.0.0.1:8081",
 	 .needs_restart = true,
-	 .help = "Address of the admin listener, which serves the admin API, console, metrics "
-		 "and health checks. A non-loopback address requires admin_tls or insecure."},
+	 .help = "Address of the admin API, console, metrics and health checks. A non-loopback "
+		 "address requires admin_tls or insecure."},
 	{.name = "data",
 	 .is_harmless = true,
 	 .kind = KIND_PATH,
@@ -79,7 +79,7 @@ static const struct setting listener_rows[] = {
 	 .default_value = "cores",
 	 .range = "1 to 64",
 	 .needs_restart = true,
-	 .help = "Number of threads that serve requests. `cores` uses one per available CPU."},
+	 .help = "Number of threads that serve requests."},
 	{.name = "tls.certificate",
 	 .kind = KIND_PATH,
 	 .at = IN(tls.certificate),
@@ -135,17 +135,15 @@ static const struct setting general_rows[] = {
 	 .at = IN(accounts.from),
 	 .default_value = "key",
 	 .range = "credential | key | jwt | header",
-	 .help = "Where a listener gets a request's account. `key` uses an API key from "
-		 "`counterfoil key create`, sent as a bearer token or in Counterfoil-Key. `jwt` "
-		 "uses a claim of a verified JWT. `header` uses a header that a trusted proxy "
-		 "sets. `credential` makes each distinct credential an account, without verifying "
-		 "it."},
+	 .help = "Where a listener gets a request's account: an API key (a bearer token or "
+		 "Counterfoil-Key), a verified JWT's claim, or a trusted proxy's header. "
+		 "`credential` makes each distinct credential an account, without verifying it."},
 	{.name = "accounts.credential_headers",
 	 .kind = KIND_HEADER_NAMES,
 	 .at = IN(accounts.credential_headers),
 	 .example = "[X-Api-Key]",
 	 .help = "Headers besides Authorization that carry the caller's credential, such as "
-		 "X-Api-Key. A request with another value is another caller's."},
+		 "X-Api-Key."},
 	{.name = "accounts.tenant_headers",
 	 .kind = KIND_HEADER_NAMES,
 	 .at = IN(accounts.tenant_headers),
@@ -218,9 +216,8 @@ static const struct setting general_rows[] = {
 	 .kind = KIND_CLAIMS,
 	 .at = IN(accounts.jwt.required),
 	 .example = "{/kubernetes.io/namespace: [payroll, support]}",
-	 .help = "Claims that a JWT must have, each with its allowed values. A claim is a name or "
-		 "a JSON pointer, and values are compared exactly. The proxy listener needs at "
-		 "least one."},
+	 .help = "Claims that a JWT must have, by name or JSON pointer, each with its exact "
+		 "allowed values. The proxy listener needs at least one."},
 	{.name = "accounts.jwt.tolerance",
 	 .kind = KIND_DURATION,
 	 .at = IN(accounts.jwt.tolerance_ms),
@@ -231,8 +228,7 @@ static const struct setting general_rows[] = {
 	 .kind = KIND_HEADER,
 	 .at = IN(accounts.header.account),
 	 .example = "X-Account",
-	 .help = "Header that identifies the account. It is accepted only from "
-		 "accounts.header.trusted."},
+	 .help = "Header that identifies the account."},
 	{.name = "accounts.header.agent",
 	 .kind = KIND_HEADER,
 	 .at = IN(accounts.header.agent),
@@ -244,7 +240,7 @@ static const struct setting general_rows[] = {
 	 .at = IN(accounts.header.trusted),
 	 .example = "[127.0.0.1, 10.0.0.0/8]",
 	 .help = "IP addresses and CIDR ranges allowed to set the account and agent headers. "
-		 "Requests from other addresses get 401. Neither header is forwarded upstream."},
+		 "Requests from other addresses get 401."},
 
 	{.name = "auth.check.get",
 	 .kind = KIND_TEXT,
@@ -270,8 +266,7 @@ static const struct setting general_rows[] = {
 	 .at = IN(auth.check.if_unknown),
 	 .default_value = "refuse",
 	 .range = "refuse | allow",
-	 .help = "What to do when the check is inconclusive. `refuse` returns 503, and the caller "
-		 "can retry. `allow` serves the request."},
+	 .help = "What to do when the check is inconclusive. `refuse` returns 503."},
 
 	{.name = "tokens.header",
 	 .is_harmless = true,
@@ -285,8 +280,7 @@ static const struct setting general_rows[] = {
 	 .kind = KIND_HEADER_NAMES,
 	 .at = IN(tokens.ignore_headers),
 	 .example = "[X-Worker, X-Debug-*]",
-	 .help = "Headers that may differ between a request and its retries or status queries, in "
-		 "addition to built-in ones such as request ids and dates. A final `*` matches any "
+	 .help = "Further headers that a retry or status query may change. A final `*` matches any "
 		 "text. Never list a header that identifies a caller."},
 	{.name = "tokens.ignore_cookies",
 	 .kind = KIND_HEADER_NAMES,
@@ -331,11 +325,10 @@ static const struct setting general_rows[] = {
 	 .at = IN(undeclared),
 	 .example = "keyed",
 	 .range = "pass | deny | record | keyed",
-	 .help = "How to handle writes that match no action. `record` sends and records each one, "
-		 "so a retry executes again. `keyed` protects those with an idempotency key and "
-		 "records the rest. `pass` only sends them, and `deny` rejects them. The "
-		 "default is `keyed` on the data listener, and `record` for runs, wrappers and the "
-		 "proxy listener. It is required with a stored credential or an approval."},
+	 .help = "How to handle writes that match no action. `record` sends and records each one. "
+		 "`keyed` also protects those with an idempotency key. `pass` only sends them, and "
+		 "`deny` rejects them. The default is `keyed` on the data listener, and `record` "
+		 "elsewhere. It is required with a stored credential or an approval."},
 	{.name = "old_keys",
 	 .kind = KIND_CHOICE,
 	 .at = IN(old_keys),
@@ -382,17 +375,16 @@ static const struct setting general_rows[] = {
 	 .at = IN(error_format),
 	 .range = "problem | json",
 	 .example = "json",
-	 .help = "With `json`, the gateway's errors are sent as application/json unless Accept "
-		 "names application/problem+json, and also have their text in `description`. Some "
-		 "SDKs show it only then. Defaults to `problem`."},
+	 .help = "With `json`, the gateway's errors are application/json, unless Accept asks for a "
+		 "problem document. Some SDKs show their text only then. Defaults to `problem`."},
 	{.name = "statuses.not_sent",
 	 .kind = KIND_STATUSES,
 	 .at = IN(statuses.not_sent),
 	 .default_value = "[429]",
 	 .range = "300 to 599",
 	 .help = "Upstream statuses that prove the request was not executed, so its retry is sent. "
-		 "Add 503 only if no proxy or timeout handler can return it after the write. A "
-		 "status listed in one of these lists is removed from the defaults of the others."},
+		 "Add 503 only if no proxy can return it after the write. A listed status leaves "
+		 "the other lists' defaults."},
 	{.name = "statuses.unknown",
 	 .kind = KIND_STATUSES,
 	 .at = IN(statuses.unknown),
@@ -460,9 +452,8 @@ static const struct setting general_rows[] = {
 	 .at = IN(notify.format),
 	 .default_value = "webhook",
 	 .range = "webhook | slack | ntfy",
-	 .help = "`webhook` posts one JSON event at a time, signed according to Standard Webhooks. "
-		 "`slack` and `ntfy` post a readable message with a link to the console, and "
-		 "summarize a burst in one message."},
+	 .help = "`webhook` posts JSON events, signed according to Standard Webhooks. `slack` and "
+		 "`ntfy` post readable messages with a link to the console."},
 	{.name = "notify.events",
 	 .kind = KIND_WORDS,
 	 .at = IN(notify.event_names),
@@ -513,8 +504,8 @@ static const struct setting general_rows[] = {
 	 .at = IN(preview.requests),
 	 .default_value = "true",
 	 .help = "Show operators the requests of unknown writes, held retries and possible "
-		 "repeats. Values that look like credentials are masked. A preview is limited in "
-		 "size, encrypted at rest and purged with its operation."},
+		 "repeats. Values that look like credentials are masked. Previews are encrypted at "
+		 "rest."},
 
 	{.name = "limits.max_body",
 	 .kind = KIND_SIZE,
@@ -528,8 +519,8 @@ static const struct setting general_rows[] = {
 	 .at = IN(limits.max_response),
 	 .default_value = "1MiB",
 	 .range = "0 to 1GiB",
-	 .help = "Maximum response size stored for replay. A larger response is relayed in full, "
-		 "but only its status, headers, length and digest are stored."},
+	 .help = "Maximum response size stored for replay. A larger response is relayed, but its "
+		 "body is not stored."},
 	{.name = "limits.max_head",
 	 .kind = KIND_SIZE,
 	 .at = IN(limits.max_head),
@@ -581,8 +572,7 @@ static const struct setting general_rows[] = {
 	 .at = IN(limits.stream_timeout_ms),
 	 .default_value = "24h",
 	 .range = "1s to forever",
-	 .help = "Maximum total duration of a response that is forwarded as it arrives. The "
-		 "upstream's timeout limits the gaps in it."},
+	 .help = "Maximum total duration of a response that is forwarded as it arrives."},
 	{.name = "limits.websocket_idle_timeout",
 	 .kind = KIND_DURATION,
 	 .at = IN(limits.websocket_idle_ms),
@@ -602,9 +592,9 @@ static const struct setting general_rows[] = {
 	 .at = IN(master_key.file),
 	 .example = "/etc/counterfoil/master.key",
 	 .help = "File with the master key for encryption at rest (32 bytes or 64 hex digits), "
-		 "readable only by its owner. If no master_key setting is given, the first start "
-		 "creates keys/master.key in the data directory, so anyone with a copy of that "
-		 "directory can decrypt it. Back up the master key separately."},
+		 "readable only by its owner. By default it is keys/master.key in the data "
+		 "directory, so anyone with a copy of that directory can decrypt it. Back up the "
+		 "master key separately."},
 	{.name = "master_key.credential",
 	 .kind = KIND_TEXT,
 	 .at = IN(master_key.credential),
@@ -623,9 +613,8 @@ static const struct setting general_rows[] = {
 	 .at = IN(audit.origin),
 	 .example = "counterfoil.example.com/payments",
 	 .needs_restart = true,
-	 .help = "Name of the audit log, used in its checkpoints and signing key. It cannot "
-		 "contain spaces or +, and cannot change once the log exists. By default a name "
-		 "is generated for each new data directory."},
+	 .help = "Name of the audit log, used in its checkpoints and signing key. It is generated "
+		 "by default, and cannot change once the log exists."},
 	{.name = "audit.checkpoint_entries",
 	 .kind = KIND_COUNT,
 	 .at = IN(audit.checkpoint_entries),
@@ -639,9 +628,8 @@ static const struct setting general_rows[] = {
 	 .default_value = "10s",
 	 .range = "100ms to 1h",
 	 .needs_restart = true,
-	 .help = "Also sign a checkpoint this long after the previous one, if there are new "
-		 "entries. Until a checkpoint covers an entry, someone with access to the "
-		 "machine could alter it undetected."},
+	 .help = "Also sign new entries after this time. Until then, someone with access to the "
+		 "machine could alter them undetected."},
 	{.name = "audit.anchors",
 	 .kind = KIND_ANCHORS,
 	 .at = IN(audit.anchors),
@@ -657,9 +645,8 @@ static const struct setting general_rows[] = {
 	 .example = "[https://witness.example.com "
 		    "witness.example.com+7e62d793+BHm1Vi6P5lT5QHixEuipi6eQH4U65pW+1+DjkQutBJZk]",
 	 .needs_restart = true,
-	 .help = "Witnesses (c2sp.org/tlog-witness) that cosign each checkpoint after verifying "
-		 "that the log is append-only. Each entry is the base URL for /add-checkpoint, a "
-		 "space and the witness's public key."},
+	 .help = "Witnesses (c2sp.org/tlog-witness) that cosign each checkpoint. Each entry is the "
+		 "base URL for /add-checkpoint, a space and the witness's public key."},
 
 	{.name = "audit.rotate",
 	 .kind = KIND_DURATION,
@@ -691,9 +678,8 @@ static const struct setting general_rows[] = {
 	 .default_value = "forever",
 	 .range = "1s to forever",
 	 .needs_restart = true,
-	 .help = "How often the gateway verifies its whole audit log, like `counterfoil audit "
-		 "verify`, and reports the result in its log and metrics. `forever` disables "
-		 "periodic verification."},
+	 .help = "How often the gateway verifies its whole audit log, and reports the result in "
+		 "its log and metrics."},
 
 	{.name = "log.level",
 	 .kind = KIND_CHOICE,

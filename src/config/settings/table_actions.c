@@ -171,18 +171,18 @@ const struct setting setting_action_rows[] = {
 	 .kind = KIND_BOOL,
 	 .at = IN_FIELD(field.is_required),
 	 .example = "true",
-	 .help = "Reject requests that omit the field. Defaults to false."},
+	 .help = "Reject requests that omit the field."},
 	{.name = FIELD_PREFIX "nullable",
 	 .kind = KIND_BOOL,
 	 .at = IN_FIELD(field.is_nullable),
 	 .example = "true",
-	 .help = "Accept null as a value, distinct from omitting the field. Defaults to false."},
+	 .help = "Accept null as a value, distinct from omitting the field."},
 	{.name = FIELD_PREFIX "default",
 	 .kind = KIND_VALUE,
 	 .at = IN_FIELD(field.default_value),
 	 .example = "normal",
-	 .help = "The value that the upstream uses when the field is omitted. Omitting the field "
-		 "and sending this value count as the same request."},
+	 .help = "The upstream's default. Omitting the field and sending this value count as the "
+		 "same request."},
 	{.name = FIELD_PREFIX "enum",
 	 .kind = KIND_VALUES,
 	 .at = IN_FIELD(choices),
@@ -204,9 +204,8 @@ const struct setting setting_action_rows[] = {
 	 .kind = KIND_PATTERN,
 	 .at = IN_FIELD(field),
 	 .example = "\"^INV-[0-9]+$\"",
-	 .help = "Regular expression (Perl-style or POSIX extended) that a string must match. "
-		 "Use ^ and $ to match the whole string. Validation fails if matching reaches "
-		 "the work limit."},
+	 .help = "Regular expression (Perl-style or POSIX extended) that a string must match. Use "
+		 "^ and $ to match the whole string."},
 	{.name = FIELD_PREFIX "minimum",
 	 .kind = KIND_NUMBER,
 	 .at = IN_FIELD(field.minimum),
@@ -318,14 +317,13 @@ const struct setting setting_action_rows[] = {
 	 .example = "[environment, service]",
 	 .is_required = true,
 	 .help = "Fields, JSON pointers or route parameters that identify the resource to lock. "
-		 "One operation owns the lock at a time. Locks are case-insensitive and shared "
-		 "between actions."},
+		 "Locks are case-insensitive and shared between actions."},
 	{.name = ACTION_PREFIX "lock.resource",
 	 .kind = KIND_TEXT,
 	 .at = IN_ACTION(action.lock.resource),
 	 .example = "deployments",
-	 .help = "Resource type of the lock. Defaults to the names in lock.on. Use the same "
-		 "value in actions that identify one resource by different field names."},
+	 .help = "Resource type, for actions that name one resource by different fields. Defaults "
+		 "to the names in lock.on."},
 	{.name = ACTION_PREFIX "lock.scope",
 	 .kind = KIND_CHOICE,
 	 .at = IN_ACTION(rules.lock_scope),
@@ -350,16 +348,15 @@ const struct setting setting_action_rows[] = {
 	 .kind = KIND_SENT,
 	 .at = IN_ACTION(action.lock.fencing),
 	 .example = "X-Fencing-Token",
-	 .help = "Header that sends the lock's fencing token to the upstream. The token only "
-		 "increases, so the upstream can reject a late request from an earlier owner."},
+	 .help = "Header for the lock's fencing token, with which the upstream can reject an "
+		 "earlier owner's late request."},
 
 	{.name = ACTION_PREFIX "opens_budget.id",
 	 .kind = KIND_ANSWER,
 	 .at = IN_ACTION(action.opens_budget.id),
 	 .example = "response/id",
 	 .is_required = true,
-	 .help = "Open a budget when the action succeeds. This is the JSON pointer to the "
-		 "budget's ID in the response, optionally prefixed with `response`."},
+	 .help = "Open a budget when the action succeeds, with the ID at this pointer."},
 	{.name = ACTION_PREFIX "opens_budget.amount",
 	 .kind = KIND_PART,
 	 .at = IN_ACTION(rules.opens_amount),
@@ -400,8 +397,7 @@ const struct setting setting_action_rows[] = {
 	 .kind = KIND_ANSWER,
 	 .at = IN_ACTION(action.response.reference),
 	 .example = "/id",
-	 .help = "JSON pointer to the upstream's resource ID in the response. The ID is stored "
-		 "with the operation."},
+	 .help = "JSON pointer to the upstream's resource ID in the response."},
 	{.name = ACTION_PREFIX "response.resource",
 	 .is_harmless = true,
 	 .kind = KIND_ANSWER,
@@ -433,7 +429,7 @@ const struct setting setting_action_rows[] = {
 	 .default_value = "24h",
 	 .range = "1s to forever",
 	 .help = "How long the upstream remembers an idempotency key, counted from the first "
-		 "attempt. After that the gateway no longer relies on it to resend."},
+		 "attempt. Resends end then."},
 
 	{.name = ACTION_PREFIX "probe.get",
 	 .kind = KIND_QUESTION,
@@ -477,8 +473,7 @@ const struct setting setting_action_rows[] = {
 	 .default_value = "200",
 	 .range = "200 to 299",
 	 .example = "201",
-	 .help = "Status returned to the caller, and in replays, when the probe finds the "
-		 "resource."},
+	 .help = "Status of the recovered response."},
 	{.name = ACTION_PREFIX "probe.absent.status",
 	 .kind = KIND_STATUS,
 	 .at = IN_ACTION(action.probe.absent),
@@ -505,10 +500,9 @@ const struct setting setting_action_rows[] = {
 	 .kind = KIND_STRINGS,
 	 .at = IN_ACTION(rules.probe_ignore),
 	 .example = "[/unread]",
-	 .help = "Harmless things that would make an empty result inconclusive. /unread or "
-		 "/counts/* ignores a part of the response, and a bare name ignores a header. "
-		 "?name leaves a query parameter of the write out of the probe. request/due_on "
-		 "declares that this date cannot hide the write from a scan."},
+	 .help = "What an empty result may have: a part of the response, such as /counts/*, or a "
+		 "header's name. ?name leaves the write's query parameter out of the probe. "
+		 "request/due_on declares that this date cannot hide the write from a scan."},
 	{.name = ACTION_PREFIX "probe.settle",
 	 .kind = KIND_DURATION,
 	 .at = IN_ACTION(action.probe.settle_ms),
@@ -660,15 +654,15 @@ const struct setting setting_action_rows[] = {
 	 .at = IN_ACTION(rules.dispatch),
 	 .default_value = "sync",
 	 .range = "sync | outbox",
-	 .help = "`sync` sends the request while the caller waits. `outbox` stores it, returns "
-		 "202 to native clients at once, and sends it in the background with retries."},
+	 .help = "`sync` sends the request while the caller waits. `outbox` stores it, and sends "
+		 "it in the background with retries."},
 	{.name = ACTION_PREFIX "inbox.scheme",
 	 .kind = KIND_CHOICE,
 	 .at = IN_ACTION(action.inbox.scheme),
 	 .default_value = "standard",
 	 .range = "standard | stripe | github | shopify | slack",
-	 .help = "How the sender signs webhooks and where it puts the event ID. `standard` is "
-		 "Standard Webhooks, with webhook-* or svix-* headers."},
+	 .help = "How the sender signs webhooks. `standard` is Standard Webhooks, with webhook-* "
+		 "or svix-* headers."},
 	{.name = ACTION_PREFIX "inbox.id",
 	 .kind = KIND_POINTER,
 	 .at = IN_ACTION(action.inbox.id_pointer),
@@ -680,9 +674,8 @@ const struct setting setting_action_rows[] = {
 	 .at = IN_ACTION(rules.inbox_secrets),
 	 .example = "[/etc/counterfoil/events.secret]",
 	 .is_required = true,
-	 .help = "Files with the sender's signing secrets, one per line and at most 8 in "
-		 "total, readable only by their owner (mode 0600). A signature from any of them "
-		 "is accepted, which allows rotation."},
+	 .help = "Files with the sender's signing secrets, one per line and at most 8 in total, "
+		 "readable only by their owner (mode 0600). Any of them is accepted."},
 	{.name = ACTION_PREFIX "inbox.tolerance",
 	 .kind = KIND_DURATION,
 	 .at = IN_ACTION(action.inbox.tolerance_ms),

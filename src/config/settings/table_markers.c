@@ -209,8 +209,7 @@ const struct setting setting_marker_rows[] = {
 	 .at = IN_ACTION(probe.scan.paging),
 	 .default_value = "none",
 	 .range = "none | link | cursor | page | offset",
-	 .help = "How to request the next page: by the Link header, a cursor from the body, a page "
-		 "number or an item offset."},
+	 .help = "How to request the next page. `link` uses the Link header."},
 	{.name = ACTION_PREFIX "probe.scan.parameter",
 	 .kind = KIND_PART,
 	 .at = IN_ACTION(probe.scan.parameter),
@@ -256,15 +255,13 @@ const struct setting setting_marker_rows[] = {
 	 .at = IN_ACTION(probe.scan.is_keyset),
 	 .default_value = "false",
 	 .help = "Declares that the next page starts after an item, as with starting_after=ID, so "
-		 "no item is skipped. Without it, only the first page of such a list can prove "
-		 "absence."},
+		 "no item is skipped."},
 	{.name = ACTION_PREFIX "probe.scan.consistent",
 	 .kind = KIND_BOOL,
 	 .at = IN_ACTION(probe.scan.is_consistent),
 	 .default_value = "false",
 	 .help = "Declares that the list shows every write within probe.settle, and that its items "
-		 "keep their order. Only then can the scan prove absence and let the request be "
-		 "sent again."},
+		 "keep their order. Only then can the scan prove absence."},
 };
 const size_t setting_marker_row_count =
 	sizeof(setting_marker_rows) / sizeof(setting_marker_rows[0]);

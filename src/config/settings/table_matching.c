@@ -76,9 +76,8 @@ const struct setting setting_matching_rows[] = {
 	 .kind = KIND_PARTS,
 	 .at = IN_ACTION(rules.unique_without),
 	 .example = "[upload_id]",
-	 .help = "Route parameters to leave out of the business key, which otherwise contains the "
-		 "whole path. List those that a retry generates anew, such as txn in PUT "
-		 "/send/{txn}."},
+	 .help = "Route parameters to leave out of the business key, because a retry generates "
+		 "them anew, such as txn in PUT /send/{txn}."},
 	{.name = ACTION_PREFIX "may_differ",
 	 .is_harmless = true,
 	 .kind = KIND_STRINGS,
@@ -135,9 +134,8 @@ const struct setting setting_matching_rows[] = {
 	 .kind = KIND_CONDITIONS,
 	 .at = IN_ACTION(action.response.failed_when),
 	 .example = "[{at: /status, is: failed}, {at: /error}]",
-	 .help = "Conditions on the response body that mark the operation as failed, even with a "
-		 "success status. Any one is enough. List only definitive failures, because a "
-		 "failed operation can be submitted again."},
+	 .help = "Conditions on the response body, any of which means failure despite a success "
+		 "status. List only definitive failures, because the retry is sent."},
 	{.name = ACTION_PREFIX "succeeded_when",
 	 .is_harmless = true,
 	 .kind = KIND_CONDITIONS,
@@ -155,9 +153,8 @@ const struct setting setting_matching_rows[] = {
 	 .kind = KIND_CONDITIONS,
 	 .at = IN_ACTION(action.response.exists_when),
 	 .example = "[{at: /error, is: already_exists}]",
-	 .help = "Conditions like those of failed_when that mean `already exists`. If an earlier "
-		 "attempt of this write may have created the resource, the probe fetches the "
-		 "result. Otherwise the write fails."},
+	 .help = "Conditions like those of failed_when that mean `already exists`. The write "
+		 "fails, unless an earlier send may have created the resource."},
 	{.name = ACTION_PREFIX "not_sent_when",
 	 .kind = KIND_CONDITIONS,
 	 .at = IN_ACTION(action.response.not_sent_when),
@@ -231,9 +228,8 @@ const struct setting setting_matching_rows[] = {
 	 .kind = KIND_TEXT,
 	 .at = IN_CONDITION(tool_error),
 	 .example = "\"Unknown recipient*\"",
-	 .help = "Match if an MCP tool's result has isError, and the first 1 KiB of its text "
-		 "at `at` fits this glob. Unlike `contains`, it never matches a success that "
-		 "quotes the text."},
+	 .help = "Match if an MCP tool's result has isError, and the first 1 KiB of its text at "
+		 "`at` fits this glob. It never matches a success."},
 	{.name = CONDITION_PREFIX "json",
 	 .kind = KIND_ANSWER,
 	 .at = IN_CONDITION(json),

@@ -52,8 +52,7 @@ const struct setting setting_mcp_rows[] = {
 	 .at = IN(mcp.wait_ms),
 	 .default_value = "45s",
 	 .range = "0s to 10m",
-	 .help = "How long a tool call waits for its write before it returns `running`. Clients "
-		 "commonly give up after 60s."},
+	 .help = "How long a tool call waits for its write before it returns `running`."},
 	{.name = "mcp.timeout",
 	 .kind = KIND_DURATION,
 	 .at = IN(mcp.timeout_ms),

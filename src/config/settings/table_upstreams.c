@@ -26,8 +26,7 @@ const struct setting setting_upstream_rows[] = {
 	 .at = IN_UPSTREAM(profile),
 	 .example = "stripe",
 	 .help = "API profile that supplies this upstream's settings and actions: a name from "
-		 "`counterfoil config profiles`, or the path of a file. Your own settings override "
-		 "the profile's, and null removes one."},
+		 "`counterfoil config profiles`, or a file's path."},
 	{.name = UPSTREAM_PREFIX "hosts",
 	 .is_harmless = true,
 	 .kind = KIND_STRINGS,
@@ -35,9 +34,8 @@ const struct setting setting_upstream_rows[] = {
 	 .example = "[api.example.com]",
 	 .help = "Hosts that `counterfoil run` and the proxy listener intercept and send to this "
 		 "upstream's url. A name without a port covers 443, 80 and the port of url. The "
-		 "host of url is the default. It is also added to a list, unless the upstream has "
-		 "a "
-		 "stored credential or shares that host with another."},
+		 "host of url is the default. A list includes it too, unless the upstream has a "
+		 "stored credential or shares that host."},
 	{.name = UPSTREAM_PREFIX "accounts",
 	 .kind = KIND_ACCOUNTS,
 	 .at = IN_UPSTREAM(accounts),
@@ -70,9 +68,8 @@ const struct setting setting_upstream_rows[] = {
 	 .at = IN_UPSTREAM(timeout_ms),
 	 .default_value = "10m",
 	 .range = "10ms to 1h",
-	 .help = "Timeout for one upstream request, from connecting to the last byte of the "
-		 "response, or for each gap in a streamed response. A write that times out after "
-		 "being sent has an unknown outcome. Unless it is set, a write with a "
+	 .help = "Timeout for one upstream request, or for each gap in a streamed response. A sent "
+		 "write then has an unknown outcome. Unless it is set, a write with a "
 		 "downstream_key is resent after 30s, and finish shortens it."},
 	{.name = UPSTREAM_PREFIX "connect_timeout",
 	 .kind = KIND_DURATION,
@@ -121,8 +118,8 @@ const struct setting setting_upstream_rows[] = {
 	 .kind = KIND_BOOL,
 	 .at = IN_UPSTREAM(preserve_host),
 	 .default_value = "false",
-	 .help = "Forward the caller's Host header instead of the host in url. Needed when "
-		 "requests are signed over the host, as with AWS SigV4."},
+	 .help = "Forward the caller's Host header, for signatures that cover it, such as AWS "
+		 "SigV4."},
 	{.name = UPSTREAM_PREFIX "currency_digits",
 	 .kind = KIND_DIGITS,
 	 .at = IN_UPSTREAM(currency_digits),
@@ -135,8 +132,7 @@ const struct setting setting_upstream_rows[] = {
 	 .example = "256",
 	 .range = "1 to 65536",
 	 .help = "Maximum number of open connections to this upstream, across all threads. By "
-		 "default the pool follows demand, as far as the open file limit and "
-		 "limits.memory allow."},
+		 "default only open files and limits.memory limit it."},
 	{.name = UPSTREAM_PREFIX "downstream_key",
 	 .kind = KIND_SENT,
 	 .at = IN_UPSTREAM(downstream_key),
@@ -150,7 +146,7 @@ const struct setting setting_upstream_rows[] = {
 	 .default_value = "24h",
 	 .range = "1s to forever",
 	 .help = "How long the upstream remembers an idempotency key, counted from the first "
-		 "attempt. Take it from the upstream's documentation."},
+		 "attempt."},
 	{.name = UPSTREAM_PREFIX "client_mode",
 	 .kind = KIND_CHOICE,
 	 .at = IN_UPSTREAM(client_mode),
@@ -187,7 +183,7 @@ const struct setting setting_upstream_rows[] = {
 	 .at = IN_UPSTREAM(base_paths),
 	 .example = "[\"/tenants/{tenant}\"]",
 	 .help = "Other prefixes of the same API. With [/api/v3], the route POST /issues also "
-		 "matches POST /api/v3/issues. A probe uses the prefix of its write."},
+		 "matches POST /api/v3/issues."},
 	{.name = UPSTREAM_PREFIX "failed_when",
 	 .kind = KIND_CONDITIONS,
 	 .at = IN_UPSTREAM(errors.failed_when),
