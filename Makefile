@@ -300,9 +300,9 @@ bench: build ## measure keyed writes beside nginx and a Node.js library; takes B
 	@tools/setup bench
 	bench/run --binary $(BUILD)/counterfoil $(BASELINE:%=--baseline %)
 
-bench-goals: build ## check the speed goals beside BASELINE=PROGRAM (0.10.0); takes PARTS, STORES
+bench-goals: static ## check the static program's goals beside BASELINE=PROGRAM; takes PARTS, STORES
 	@tools/setup bench
-	$(PYTHON) bench/goals.py --binary $(BUILD)/counterfoil \
+	$(PYTHON) bench/goals.py --binary $(STATIC)/counterfoil \
 		$(BASELINE:%=--baseline %) $(STORES:%=--stores %) $(PARTS)
 
 bench-instructions: build ## count instructions per request; fails 3% over BASELINE=PROGRAM
@@ -312,10 +312,9 @@ bench-instructions: build ## count instructions per request; fails 3% over BASEL
 bench-config: build ## measure config check, start-up and reload with 800 and 8,000 actions
 	$(PYTHON) bench/configuration.py --binary $(BUILD)/counterfoil
 
-bench-mcp: build ## measure MCP calls beside mcp-proxy; needs micromamba
+bench-mcp: build ## measure MCP calls beside mcp-proxy; takes BASELINE
 	@tools/setup bench
-	@tests/interop/setup
-	$(PYTHON) bench/mcp/run.py $(BASELINE:%=--baseline %)
+	$(PYTHON) bench/tool_calls.py --binary $(BUILD)/counterfoil $(BASELINE:%=--baseline %)
 
 bench-run: build ## measure the intercepting proxy of counterfoil run
 	@tools/setup test

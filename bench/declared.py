@@ -2,7 +2,7 @@
 
 The parts are:
 
-    cost      writes beside Squid, short jobs, `op explain` and the purge, on SQLite stores of several sizes
+    cost      writes beside Squid, short jobs, `op explain`, `status` and the purge, on SQLite stores of several sizes
     postgres  writes on PostgreSQL, local and 1 ms away
     locks     the waits for PostgreSQL's locks when three gateways write for one account
     search    the search for a business key on PostgreSQL, among 1,000 and 100,000 writes

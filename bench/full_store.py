@@ -1,4 +1,4 @@
-"""The `cost` part of bench/declared.py: writes, jobs, `op explain` and the purge, on SQLite stores of several sizes."""
+"""The `cost` part of bench/declared.py: writes, jobs, commands and the purge, on SQLite stores of several sizes."""
 import argparse
 import concurrent.futures
 import dataclasses
@@ -152,6 +152,13 @@ def explain(subject: Subject) -> Sample:
             **mean_cost(subject, EXPLAINS, lambda: subject.command('op', 'explain', INVOICE))}
 
 
+def first_status(subject: Subject) -> Sample:
+    """Only the first one after a start reads the last day's requests."""
+    subject.gateway.stop()
+    subject.gateway.start()
+    return mean_cost(subject, 1, lambda: subject.command('status'))
+
+
 def purge(subject: Subject, count: int) -> Sample:
     """Restarts the gateway with `count` expired operations. It begins to purge them a second later."""
     gateway = subject.gateway
@@ -182,6 +189,7 @@ def report_size(bench: Bench, squid: Subject, options: argparse.Namespace, count
     report('op explain', {'elapsed': 'Elapsed ms', **COST, 'wait': 'Slowest read beside it, ms'}, explain)
     print_rounds({'start': 'First start, with any migration, s', 'memory': 'Peak MiB'},
                  take_turns(gateways, 1, start_and_peak), [], 'So far')
+    report('The first status', {'elapsed': 'Elapsed ms', **COST}, first_status)
     report('Purging a write', {**COST, 'memory': 'Peak MiB', 'start': 'Restart, s'},
            lambda each: purge(each, options.writes))
     for subject in gateways.values():

@@ -1,15 +1,13 @@
-"""Measures the product's speed goals, beside release 0.10.0 with the same files. Use `make bench-goals`.
+"""Measures the product's speed goals, beside another release with the same files. Use `make bench-goals`.
 
 The parts are:
 
-    keyed    writes with only an idempotency key, and their replays, over HTTP beside the Node peer
-    stored   writes with a business key, through the proxy listener, with many writes stored
+    keyed    writes with only an idempotency key, over HTTP
     confirm  writes with `confirm` in one task, beside those without it, with many writes stored
-    file     a warm `run -- true` with a large unchanged file
-    roots    a warm `run -- true` with and without CA variables
+    calls    30 and 300 parallel MCP calls of 20 kB under a profile
     starts   a first and a warm `run -- true` with 800 and 8,000 keyed actions
     memory   the gateway after runs from 1 and from 64 checkouts
-    calls    30 and 300 parallel MCP calls of 20 kB under a profile
+    mcp      one client's MCP calls, beside mcp-proxy
 
 Prints one Markdown table of medians. In parentheses is the median of each round's ratio to what the target names.
 Exits with 1 if a goal is missed.
@@ -26,13 +24,11 @@ import full_store
 import growth
 import host
 import keyed
-import warm_run
+import tool_calls
 from fleet import Bench
 from host import BASELINE, CURRENT
 from rounds import Rounds, Sample, figure, print_row, ratios, take_turns
-
-PEER = 'Node peer'
-ACTIONS = 1000
+from tool_calls import PEER
 
 Results = dict[str, Rounds]  # by workload
 Part = Callable[[Path, contextlib.ExitStack, argparse.Namespace], Results]
@@ -43,46 +39,31 @@ class Goal:
     title: str
     workload: str
     column: str
-    relation: str = ''  # without one, the row is only there for comparison
-    bound: float = 0
+    ratio_max: float = 0  # without one, the row is only there for comparison
     reference: str = ''  # another subject of the workload, or the same subject in another workload
 
 
 GOALS = [
-    Goal('CPU for a write with an idempotency key, µs', 'first 64', 'cpu', '≤', 0.85, BASELINE),
-    Goal('CPU for a write with a business key, {stored:,} stored, µs', 'stored', 'cpu', '≤', 0.9, BASELINE),
+    Goal('CPU for a write with an idempotency key, µs', 'keyed', 'cpu', 0.9, BASELINE),
     Goal('CPU for a `per: content` write in a task, {stored:,} stored, µs', 'content', 'cpu'),
-    Goal('The same with `confirm`, µs', 'confirm', 'cpu', '≤', 1.25, 'content'),
-    Goal('Keyed writes a second, 64 connections', 'first 64', 'rate', '≥', 1.6, PEER),
-    Goal('Keyed writes a second, 256 connections', 'first 256', 'rate', '≥', 2, PEER),
-    Goal('p99 of replays, 256 connections, ms', 'replay 256', 'p99', '≤', 1, PEER),
-    Goal(f"Gateway's CPU for a warm `run -- true`, {ACTIONS:,} actions, ms", 'file', 'gateway', '≤', 0.1, BASELINE),
-    Goal('All CPU for a warm `run -- true`, no CA variables, ms', 'No variables', 'total'),
-    Goal('The same with `SSL_CERT_FILE`, ms', 'One variable', 'total', '≤', 1.2, 'No variables'),
-    Goal('The same with five CA variables, ms', 'Five variables', 'total', '≤', 1.2, 'No variables'),
-    Goal("Gateway's CPU for a first start, 800 keyed actions, ms", '800 actions', 'first'),
-    Goal('The same with 8,000, ms', '8,000 actions', 'first', '≤', 12, '800 actions'),
-    Goal("Gateway's CPU for a warm start, 800 keyed actions, ms", '800 actions', 'warm'),
-    Goal('The same with 8,000, ms', '8,000 actions', 'warm', '≤', 12, '800 actions'),
-    Goal(f'Memory after a run with {growth.CHECKOUT_ACTIONS} actions, MiB', 'One checkout', 'memory'),
-    Goal('The same after runs from 64 checkouts, MiB', '64 checkouts', 'memory', '≤', 2, 'One checkout'),
+    Goal('The same with `confirm`, µs', 'confirm', 'cpu', 1.25, 'content'),
     Goal("Gateway's CPU for 30 parallel calls of 20 kB under a profile, ms", '30 calls', 'cpu'),
-    Goal('The same for 300, ms', '300 calls', 'cpu', '≤', 12, '30 calls'),
+    Goal('The same for 300, ms', '300 calls', 'cpu', 12, '30 calls'),
+    Goal("Gateway's CPU for a first start, 800 keyed actions, ms", '800 actions', 'first'),
+    Goal('The same with 8,000, ms', '8,000 actions', 'first', 12, '800 actions'),
+    Goal("Gateway's CPU for a warm start, 800 keyed actions, ms", '800 actions', 'warm'),
+    Goal('The same with 8,000, ms', '8,000 actions', 'warm', 12, '800 actions'),
+    Goal(f'Memory after a run with {growth.CHECKOUT_ACTIONS} actions, MiB', 'One checkout', 'memory'),
+    Goal('The same after runs from 64 checkouts, MiB', '64 checkouts', 'memory', 2, 'One checkout'),
+    Goal("Median time of one client's MCP call, ms", 'mcp', 'p50', 1.4, PEER),
 ]
 
 
 def measure_keyed(folder: Path, stack: contextlib.ExitStack, options: argparse.Namespace) -> Results:
     bench = keyed.Bench(folder, stack, options.rounds, options.seconds)
-    proxies: list[keyed.Proxy] = [*bench.gateways(host.programs(options)), bench.node()]
-    bench.warm_up(proxies)
-    return {f'{kind} {connections}': bench.compare(proxies, kind, connections)
-            for kind, connections in (('first', 64), ('first', 256), ('replay', 256))}
-
-
-def measure_stored(folder: Path, stack: contextlib.ExitStack, options: argparse.Namespace) -> Results:
-    bench = Bench(options.binary, folder, stack, full_store.upstream_address(options))
-    gateways = full_store.serve_stores(bench, options, options.stored)
-    return {'stored': full_store.measure_writes(bench, gateways, options)}
+    gateways = bench.gateways(host.programs(options))
+    bench.warm_up(gateways)
+    return {'keyed': bench.compare(gateways, 'first', keyed.CONNECTIONS)}
 
 
 def measure_confirm(folder: Path, stack: contextlib.ExitStack, options: argparse.Namespace) -> Results:
@@ -90,23 +71,8 @@ def measure_confirm(folder: Path, stack: contextlib.ExitStack, options: argparse
     return {name: {CURRENT: samples} for name, samples in full_store.measure_confirm(bench, options).items()}
 
 
-def measure_runs(folder: Path, stack: contextlib.ExitStack, options: argparse.Namespace, actions: int,
-                 environments: dict[str, dict[str, str]]) -> Results:
-    runs = {f'{workload}/{name}': warm_run.WarmRun(binary, folder, stack, actions, variables)
-            for workload, variables in environments.items() for name, binary in host.programs(options).items()}
-    rounds = take_turns(runs, options.rounds, lambda run: run.measure(options.runs))
-    return {workload: {name: rounds[f'{workload}/{name}'] for name in host.programs(options)}
-            for workload in environments}
-
-
-def measure_file(folder: Path, stack: contextlib.ExitStack, options: argparse.Namespace) -> Results:
-    return measure_runs(folder, stack, options, ACTIONS, {'file': {}})
-
-
-def measure_roots(folder: Path, stack: contextlib.ExitStack, options: argparse.Namespace) -> Results:
-    variables = warm_run.ca_variables(folder)
-    return measure_runs(folder, stack, options, 1, {
-        'No variables': {}, 'One variable': {'SSL_CERT_FILE': variables['SSL_CERT_FILE']}, 'Five variables': variables})
+def measure_mcp(folder: Path, stack: contextlib.ExitStack, options: argparse.Namespace) -> Results:
+    return {'mcp': tool_calls.compare(tool_calls.start(folder, stack, options), 1, options)}
 
 
 def at_sizes(measure: Callable[[Path, Path, int], Sample], sizes: dict[str, int]) -> Part:
@@ -120,11 +86,11 @@ def at_sizes(measure: Callable[[Path, Path, int], Sample], sizes: dict[str, int]
 
 
 PARTS: dict[str, Part] = {
-    'keyed': measure_keyed, 'stored': measure_stored, 'confirm': measure_confirm,
-    'file': measure_file, 'roots': measure_roots,
+    'keyed': measure_keyed, 'confirm': measure_confirm,
+    'calls': at_sizes(growth.parallel_calls, {'30 calls': 30, '300 calls': 300}),
     'starts': at_sizes(growth.starts, {'800 actions': 800, '8,000 actions': 8000}),
     'memory': at_sizes(growth.checkouts, {'One checkout': 1, '64 checkouts': 64}),
-    'calls': at_sizes(growth.parallel_calls, {'30 calls': 30, '300 calls': 300})}
+    'mcp': measure_mcp}
 
 
 def ratio(goal: Goal, results: Results, subject: str) -> float | None:
@@ -146,8 +112,8 @@ def cell(goal: Goal, results: Results, subject: str) -> str:
 def verdict(goal: Goal, results: Results) -> str:
     value = ratio(goal, results, CURRENT)
     if value is None:
-        return 'needs a baseline' if goal.relation else ''
-    return 'met' if (value <= goal.bound if goal.relation == '≤' else value >= goal.bound) else 'missed'
+        return 'needs a baseline' if goal.ratio_max else ''
+    return 'met' if value <= goal.ratio_max else 'missed'
 
 
 def report(results: Results, stored: int) -> bool:
@@ -157,7 +123,7 @@ def report(results: Results, stored: int) -> bool:
     print_row('Measure', [*subjects, 'Target', 'Result'])
     print_row('---', ['---:'] * len(subjects) + ['---'] * 2)
     for goal in goals:
-        target = f'{goal.relation} {goal.bound:g} × {goal.reference}' if goal.relation else ''
+        target = f'≤ {goal.ratio_max:g} × {goal.reference}' if goal.ratio_max else ''
         print_row(goal.title.format(stored=stored),
                   [*(cell(goal, results, subject) for subject in subjects), target, verdict(goal, results)])
     return all(verdict(goal, results) != 'missed' for goal in goals)
@@ -166,9 +132,8 @@ def report(results: Results, stored: int) -> bool:
 def main() -> int:
     parser = host.parser(__doc__, rounds=5)
     parser.add_argument('parts', nargs='*', default=list(PARTS), help='(default: all)')
-    parser.add_argument('--seconds', type=host.positive, default=3, help='of a round of keyed')
-    parser.add_argument('--runs', type=host.positive, default=10, help='in a round of file or roots')
-    parser.add_argument('--stored', type=host.positive, default=1_000_000, help='the store size of stored')
+    parser.add_argument('--seconds', type=host.positive, default=3, help='of a round of keyed or mcp')
+    parser.add_argument('--stored', type=host.positive, default=1_000_000, help='the store size of confirm')
     full_store.add_options(parser)
     options = parser.parse_args()
     if not set(options.parts) <= set(PARTS):

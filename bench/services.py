@@ -306,6 +306,15 @@ class Front(Nginx):
         return self.address
 
 
+def peer_modules() -> pathlib.Path:
+    """Installs the peers' npm packages, unless they are up to date."""
+    source = NodePeer.SOURCE
+    installed = source / 'node_modules/.package-lock.json'
+    if not installed.exists() or installed.stat().st_mtime < (source / 'package-lock.json').stat().st_mtime:
+        subprocess.run(['npm', 'ci', '--loglevel=error'], cwd=source, stdout=2, check=True)
+    return installed.parent
+
+
 class NodePeer(Service):
     """Fastify and node-idempotency on Redis, which syncs every write. CPU and memory include Redis."""
 
@@ -321,8 +330,7 @@ class NodePeer(Service):
                         self.address, f'{scheme}://{upstream.address_for(scheme)}', self.redis.address]
 
     def start(self):
-        if not (self.SOURCE / 'node_modules').is_dir():
-            subprocess.run(['npm', 'ci', '--loglevel=error'], cwd=self.SOURCE, stdout=2, check=True)
+        peer_modules()
         host, port = self.redis.address.split(':')
         # A log rewrite would run during another proxy's round.
         self.redis.process = subprocess.Popen(
