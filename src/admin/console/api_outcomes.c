@@ -17,6 +17,8 @@ enum {
 	BUCKETS = 288, /* a day */
 	HOURS_MAX = BUCKETS * BUCKET_S / 3600,
 	PAGES_MAX = 256, /* about a million stored requests */
+	/* Of operations from before the day. Only their retries can count. */
+	OLD_PAGES_MAX = 16,
 };
 #define LOOK_MS (INT64_C(60) * 1000)
 
@@ -177,6 +179,8 @@ static void add_stored(struct outcomes *outcomes, const struct store_requests *p
 	outcomes->pages_left = is_last ? 0 : outcomes->pages_left - 1;
 	if (is_last)
 		outcomes->since_ms = from_ms;
+	else if (outcomes->since_ms < from_ms)
+		outcomes->pages_left = MIN(outcomes->pages_left, OLD_PAGES_MAX);
 }
 
 static void read_or_answer(struct api_call *call);
