@@ -36,11 +36,20 @@ void enclosing_call_open(struct list *calls, struct enclosing_call *call)
 	list_append(calls, &call->link);
 }
 
-/* Of the text before its first delimiter, so a value has the same one wherever it stands. */
+/*
+ * Of a leading JSON string, since texts from one template differ late. Otherwise of the text before
+ * its first delimiter. So a value has the same key wherever it stands.
+ */
 static uint64_t start_key(struct str text)
 {
 	uint32_t key = 0;
 
+	if (str_starts_with(text, STR("\""))) {
+		for (size_t i = 1; i < text.len && text.at[i] != '"';
+		     i += text.at[i] == '\\' ? 2 : 1)
+			key = 31 * key + (uint8_t)text.at[i];
+		return (uint64_t)key << 32;
+	}
 	for (size_t i = 0; i < MIN(text.len, KEY_BYTES) && !(i && strchr(AFTER, text.at[i])); i++)
 		key = 31 * key + (uint8_t)text.at[i];
 	return (uint64_t)key << 32;
@@ -77,9 +86,9 @@ void enclosing_call_drop_arguments(struct enclosing_call *call)
 }
 
 /* As a whole JSON value, or as a segment of a path or URL in one. */
-static bool has_value(const struct enclosing_call *call, struct str value)
+static bool has_value(const struct enclosing_call *call, struct str value, uint64_t key)
 {
-	const uint64_t *starts = (const void *)call->starts.at, key = start_key(value);
+	const uint64_t *starts = (const void *)call->starts.at;
 	size_t count = call->starts.len / sizeof(*starts), low = 0;
 
 	for (size_t left = count; left; left /= 2) /* a binary search */
@@ -141,7 +150,7 @@ bool enclosing_call_lacks_key(struct list *calls, struct str run, int64_t began_
 	list_for_each_entry (struct enclosing_call, call, calls, link) {
 		if (!is_candidate(began_us, call, run))
 			continue;
-		if (has_value(call, key))
+		if (has_value(call, key, start_key(key)))
 			return false;
 		has_call = true;
 	}
@@ -167,12 +176,14 @@ static int tie(struct request *request, struct list *calls, struct str run,
 		return FAIL_MEMORY;
 	count = 0;
 	list_for_each_entry (struct enclosing_call, call, calls, link) {
-		if (!is_candidate(request->input.began_us, call, run))
-			continue;
-		for (size_t i = 0; values && i < VALUES_MAX; i++)
-			all[count].values |=
-				values[i].len && has_value(call, values[i]) ? 1ull << i : 0;
-		all[count++].call = call;
+		if (is_candidate(request->input.began_us, call, run))
+			all[count++].call = call;
+	}
+	for (size_t i = 0; values && i < VALUES_MAX; i++) {
+		uint64_t key = start_key(values[i]);
+
+		for (size_t k = 0; values[i].len && k < count; k++)
+			all[k].values |= (uint64_t)has_value(all[k].call, values[i], key) << i;
 	}
 	for (size_t i = 0, other = 0; i < count; i++) {
 		const struct candidate *last = &all[i - (i > 0)];
