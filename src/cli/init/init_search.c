@@ -237,7 +237,8 @@ static const char *look_in_list(struct attempt *it, struct search_sample *sample
 	sample->answer = whole;
 	if (is_unmarked(it) && !sample->hit)
 		return "no list in the answer has an item with the write's fields, its ID and a "
-		       "creation time";
+		       "creation time. A time that an edit changes, or that the write sets, is not "
+		       "enough";
 	if (!is_unmarked(it) && !request_marker_find(whole, marked.value))
 		return "the list does not show the marker of a write that was just made. The API "
 		       "may ignore that field, or the write may be on a later page";

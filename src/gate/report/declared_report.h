@@ -12,7 +12,7 @@
 #define TOOL_ERROR_ADVICE "The tool returned an error, and a retry is sent after unique.hold"
 
 /* The note of any other write with record_is_left_to_model(). */
-#define MODEL_ADVICE "Its probe or the next identical call decides"
+#define MODEL_ADVICE "The next identical call decides, or a probe if it has one"
 
 /* How to stop an identical write that follows a success. */
 #define REPEAT_ADVICE                                                                              \
