@@ -75,7 +75,7 @@ enum store_kind {
 
 	STORE_ACKNOWLEDGE,   /* end the restore hold; see `administration`. STORE_ABSENT: none */
 	STORE_SNAPSHOT,	     /* SQLite only; see sqlite/snapshot.h. STORE_LOST: it has failed */
-	STORE_EXCLUDE_OLDER, /* SQLite only: apply the migration that release 0.10.0 cannot use */
+	STORE_EXCLUDE_OLDER, /* SQLite only: apply the migrations that exclude earlier releases */
 };
 
 /* Where a lock is in the list of them. */

@@ -113,7 +113,7 @@ int gate_exclude_older(struct gate *gate, char *why, size_t why_size)
 		    : exclude_older_from_sqlite(gate, why, why_size);
 	if (r == 0)
 		log_note(gate->log, LOG_WARNING, "store-upgraded", "what",
-			 "releases up to 0.10.0 can no longer open this store");
+			 "earlier releases can no longer open this store");
 	return r;
 }
 

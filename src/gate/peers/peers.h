@@ -61,10 +61,10 @@ bool peers_has_sessions(struct gate *gate);
 void peers_add_link(struct gate *gate, struct str link);
 
 /*
- * Apply the migration of either store that keeps out releases up to 0.10.0. Opening the store does
+ * Apply the migrations of either store that keep out earlier releases. Opening the store does
  * not, so an operator whose file is refused can go back. Control thread; blocks.
- *   0             it has been applied
- *   STORE_EXISTS  it was applied before
+ *   0             they have been applied
+ *   STORE_EXISTS  they were applied before
  *   < 0           failure, with `why`
  */
 [[nodiscard]] int gate_exclude_older(struct gate *gate, char *why, size_t why_size);

@@ -46,7 +46,7 @@ struct cluster {
 [[nodiscard]] int cluster_start(struct cluster *cluster, struct store **out_store,
 				uint64_t *out_interrupted, char *why, size_t why_size);
 /*
- * Apply the migration that release 0.10.0 cannot use, and clear admits_older. Blocks. 0, or a
+ * Apply the migrations that exclude earlier releases, and clear admits_older. Blocks. 0, or a
  * failure and `why`, also while an older gateway is running.
  */
 [[nodiscard]] int cluster_exclude_older(struct cluster *cluster, char *why, size_t why_size);

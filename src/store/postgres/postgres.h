@@ -56,7 +56,7 @@ struct pg_options {
 extern const struct env env_database;
 
 /*
- * pg_upgrade() as far as this release needs. An existing database still admits release 0.10.0.
+ * pg_upgrade() as far as this release needs. An existing database still admits earlier releases.
  * These three return 0, or a failure and db->why.
  */
 [[nodiscard]] int pg_migrate(struct pg_connection *db, const char *url, struct log *log);

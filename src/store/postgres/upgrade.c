@@ -49,16 +49,16 @@ static const char pause_gateways_sql[] =
 
 /*
  * The gateways that are older than release $1; all of them if $2. The column `release` is missing
- * before migration 7, and null for a gateway that ran through it. Only MEMBER_NAME_RELEASE then
- * tells 0.11.0 from earlier releases. A gateway without a name is starting or stopping, and so is
- * not serving.
+ * before migration 7, and null for a gateway that ran through it. Its name then has the release,
+ * after MEMBER_NAME_RELEASE. A gateway without a name is starting or stopping, and so is not
+ * serving.
  */
 static const char older_gateways_sql[] =
 	"SELECT count(*), max(lease_ms), sha256(string_agg(int8send(id) || int8send(heartbeat),"
-	" '' ORDER BY id)) FROM counterfoil.owner o WHERE $2 = 1 OR EXISTS ("
-	"  SELECT FROM counterfoil.gateway g WHERE sha256(g.instance) = o.instance"
-	"  AND g.name NOT LIKE '%, release %')"
-	" OR string_to_array(coalesce(to_jsonb(o) ->> 'release', '0.11.0'), '.')::integer[]"
+	" '' ORDER BY id)) FROM counterfoil.owner o WHERE $2 = 1"
+	" OR string_to_array(coalesce(to_jsonb(o) ->> 'release', ("
+	"  SELECT coalesce(substring(g.name FROM ', release ([0-9.]+)$'), '0.10.0')"
+	"  FROM counterfoil.gateway g WHERE sha256(g.instance) = o.instance)), '.')::integer[]"
 	"  < string_to_array($1, '.')::integer[]";
 
 struct upgrade {

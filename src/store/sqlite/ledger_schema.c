@@ -176,9 +176,11 @@ static const char *const migrations[] = {
 	"CREATE TABLE search_hint(id INTEGER PRIMARY KEY, hints BLOB NOT NULL);",
 	/* 12: keeps out the releases that read version 1 files; old_phrases.c adds its columns */
 	"",
+	/* 13: keeps out 0.11.0, which returns a response without asking for its path's secret */
+	"",
 };
 
-/* An existing store stays at the last version that 0.10.0 opens until ledger_exclude_older(). */
+/* The last that 0.10.0 opens. Only ledger_exclude_older() takes an existing store further. */
 enum { USABLE_VERSION = 11 };
 enum { MIGRATIONS = sizeof(migrations) / sizeof(migrations[0]) };
 
@@ -657,7 +659,7 @@ int ledger_migrate(struct sqlite_ledger *ledger, char *why, size_t why_size)
 		rc = run_migration(db, version);
 	ledger->base.engine.admits_older = version < MIGRATIONS;
 	if (rc == SQLITE_OK)
-		rc = old_phrases_convert(db, version < MIGRATIONS);
+		rc = old_phrases_convert(db, version == USABLE_VERSION);
 	if (rc == SQLITE_OK)
 		return 0;
 	snprintf(why, why_size, "%s cannot be read or written: %s%s", path, sqlite3_errmsg(db),
@@ -667,12 +669,14 @@ int ledger_migrate(struct sqlite_ledger *ledger, char *why, size_t why_size)
 
 int ledger_exclude_older(struct sqlite_ledger *ledger)
 {
-	for (int version = USABLE_VERSION; version < MIGRATIONS; version++) {
-		if (run_migration(ledger->db, version) != SQLITE_OK) {
-			log_note(ledger->base.log, LOG_ERROR, "store_commit_failed", "why",
-				 sqlite3_errmsg(ledger->db));
-			return fail(FAIL_STORE);
-		}
+	int version = 0, rc = schema_version(ledger->db, &version);
+
+	for (; rc == SQLITE_OK && version < MIGRATIONS; version++)
+		rc = run_migration(ledger->db, version);
+	if (rc != SQLITE_OK) {
+		log_note(ledger->base.log, LOG_ERROR, "store_commit_failed", "why",
+			 sqlite3_errmsg(ledger->db));
+		return fail(FAIL_STORE);
 	}
 	ledger->base.engine.admits_older = false;
 	return 0;

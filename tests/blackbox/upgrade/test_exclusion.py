@@ -1,6 +1,6 @@
-"""The store keeps release 0.10.0 out from the first file that loads, and no earlier.
+"""The store keeps earlier releases out from the first file that loads, and no earlier.
 
-The quick tests read the schema version of that release's recorded data: see stored_v1.py.
+The quick tests read the schema version of release 0.10.0's recorded data: see stored_v1.py.
 """
 import concurrent.futures
 import contextlib
@@ -16,11 +16,13 @@ from harness.gate import BINARY, Gate
 from harness.postgres import ON_POSTGRES, sql, store_settings
 from harness.upstream import Upstream, drop
 
+from .path_secrets import BOT
 from .record_stored_v1 import HOST, ReleasedSite
+from .scenario import ORIGIN
 from .stored_v1 import Settings, Site, new_site, recorded
 from .test_stored_writes import KEYED, RECORD, begin, moved
 
-RELEASED_SCHEMA = 6 if ON_POSTGRES else 11
+RELEASED_SCHEMA, SCHEMA = (6, 8) if ON_POSTGRES else (11, 13)
 NEWER_STORE = 'upgrade counterfoil'
 builds_the_release = pytest.mark.long
 on_postgres = pytest.mark.skipif(not ON_POSTGRES, reason='only PostgreSQL has several gateways')
@@ -51,7 +53,7 @@ def test_only_an_accepted_file_upgrades_the_store(tmp_path: pathlib.Path, name: 
         assert schema(site) == RELEASED_SCHEMA
         begin(site, KEYED)
         assert [site.pay(key='new', invoice='B') for _ in range(2)] == ['sent', 'replayed']
-        assert schema(site) == RELEASED_SCHEMA + 1
+        assert schema(site) == SCHEMA
 
 
 def test_commands_that_load_no_file_leave_the_store_to_the_old_release(tmp_path: pathlib.Path) -> None:
@@ -72,6 +74,12 @@ def test_commands_that_load_no_file_leave_the_store_to_the_old_release(tmp_path:
         site.end()
         assert site.run('audit', 'rotate', *file).returncode == 0
         assert schema(site) == RELEASED_SCHEMA
+
+
+@pytest.fixture(params=['0_10_0', '0_11_0'])
+def earlier(request: pytest.FixtureRequest) -> pathlib.Path:
+    """An earlier release's program."""
+    return pathlib.Path(request.getfixturevalue(f'release_{request.param}'))
 
 
 def use(site: Site, program: pathlib.Path) -> None:
@@ -102,6 +110,36 @@ def test_old_release_goes_on_after_a_refusal(tmp_path: pathlib.Path, release_0_1
         assert NEWER_STORE in site.refusal(old)
 
 
+@builds_the_release
+@pytest.mark.parametrize('entrance', ['serve', 'run'])
+def test_release_0_11_0_refuses_a_store_with_encrypted_paths(tmp_path: pathlib.Path, release_0_11_0: pathlib.Path,
+                                                             entrance: str) -> None:
+    """Its status API would return the second response to a query that lacks the path's secret."""
+    with new_site(tmp_path, entrance) as site:
+        file = moved(site, {'actions': {'send': {'route': 'POST /{bot}/send', 'unique': {'by': ['invoice']}}}})
+        for program, invoice in (release_0_11_0, 'A'), (BINARY, 'B'):
+            use(site, program)
+            site.begin(file)
+            assert site.pay(path=f'{BOT}/send', invoice=invoice) == 'sent'
+        use(site, release_0_11_0)
+        assert NEWER_STORE in site.refusal(file)
+        use(site, BINARY)
+        site.begin(file)
+        assert [site.pay(path=f'{BOT}/send', invoice=invoice) for invoice in 'AB'] == ['replayed', 'replayed']
+
+
+@builds_the_release
+@pytest.mark.skipif(ON_POSTGRES, reason='a command without a file uses SQLite')
+def test_a_profile_without_a_file_excludes_release_0_11_0(tmp_path: pathlib.Path,
+                                                          release_0_11_0: pathlib.Path) -> None:
+    with new_site(tmp_path, 'run') as site:
+        statuses = []
+        for program in release_0_11_0, BINARY, release_0_11_0:
+            use(site, program)
+            statuses.append(site.under(('--data', site.data, '--profile', f'gitea={ORIGIN}'), ['true']).returncode)
+        assert statuses[:2] == [0, 0] and statuses[2] != 0 and schema(site) == SCHEMA
+
+
 @pytest.fixture
 def gateway(tmp_path: pathlib.Path, api: Upstream) -> Iterator[Callable[[str, pathlib.Path], Gate]]:
     """gateway(name, program) is one of a cluster, before its start."""
@@ -120,17 +158,17 @@ def gateway(tmp_path: pathlib.Path, api: Upstream) -> Iterator[Callable[[str, pa
 @builds_the_release
 @on_postgres
 def test_cluster_stops_for_the_upgrade(gateway: Callable[[str, pathlib.Path], Gate], api: Upstream,
-                                       release_0_10_0: pathlib.Path) -> None:
+                                       earlier: pathlib.Path) -> None:
     """One old gateway crashes, and the new ones start together."""
     def pay(gate: Gate, name: str) -> str:
         response = gate.post('/payments', json={'id': name}, account='Bearer shop')
         return str(response.outcome if response.status == 201 else response.state)
 
-    old, new = [gateway(name, release_0_10_0).start() for name in 'ab'], [gateway(name, BINARY) for name in 'cde']
+    old, new = [gateway(name, earlier).start() for name in 'ab'], [gateway(name, BINARY) for name in 'cde']
     api.plan('/payments', drop())
     assert [pay(old[0], 'lost'), pay(old[1], 'first')] == ['unknown', 'created']
     old[1].stop()
-    assert new[0].launch().wait_exit() != 0 and 'needs at least 0.11.0: stop them' in new[0].tail()
+    assert new[0].launch().wait_exit() != 0 and 'needs at least 0.12.0: stop them' in new[0].tail()
     assert pay(old[0], 'second') == 'created'
 
     old[0].kill9()
@@ -139,7 +177,7 @@ def test_cluster_stops_for_the_upgrade(gateway: Callable[[str, pathlib.Path], Ga
     for gate in new:
         assert [pay(gate, name) for name in ('lost', 'first', 'second')] == ['unknown', 'replayed', 'replayed']
     assert [pay(gate, 'third') for gate in new] == ['created', 'replayed', 'replayed']
-    assert old[1].launch().wait_exit() != 0 and f'{NEWER_STORE} to at least 0.11.0' in old[1].tail()
+    assert old[1].launch().wait_exit() != 0 and f'{NEWER_STORE} to at least 0.12.0' in old[1].tail()
     assert sorted(json.loads(seen.body)['id'] for seen in api.seen()) == ['first', 'lost', 'second', 'third']
 
 
@@ -162,4 +200,4 @@ def test_old_gateway_that_starts_later_still_blocks_the_upgrade(tmp_path: pathli
         finally:
             old.stop()
         assert site.under(site.configure(**file | KEYED), ['true']).returncode == 0
-        assert schema(site) == RELEASED_SCHEMA + 1
+        assert schema(site) == SCHEMA
