@@ -58,7 +58,7 @@ PATTERNS = {
 
 def skip_reason(node_id):
     name = node_id.partition('[')[0]
-    if 'upgrade/test_exclusion.py' in name or 'upgrade/test_reasons.py' in name:
+    if any(f'upgrade/test_{file}.py' in name for file in ('exclusion', 'reasons', 'path_secrets', 'data_of_0_11_0')):
         return None
     return next((reason for reason, patterns in PATTERNS.items()
                  if any(fnmatch.fnmatch(name, pattern) for pattern in patterns)), None)

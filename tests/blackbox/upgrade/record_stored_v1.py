@@ -236,6 +236,8 @@ def record(home: pathlib.Path, name: str, recording: Recording, archive: tarfile
         dump_database(site.data)
     for member in 'recorded-at', 'keys', *(['database.sql'] if ON_POSTGRES else ['counterfoil.db', 'audit']):
         archive.add(site.data / member, f'{name}/{member}', filter=without_owner)
+    for extra in [*site.data.glob('*.bak'), *site.data.glob('operations.json')]:
+        archive.add(extra, f'{name}/{extra.name}', filter=without_owner)
 
 
 def record_all(recordings: dict[str, Recording], file: pathlib.Path, release: str = '0.10.0') -> None:

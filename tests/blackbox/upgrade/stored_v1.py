@@ -177,9 +177,10 @@ def unpack(archive: pathlib.Path, name: str, data: pathlib.Path) -> None:
 
 
 @contextlib.contextmanager
-def recorded(home: pathlib.Path, name: str, seconds_later: int = 5, archive: pathlib.Path = ARCHIVE) -> Iterator[Site]:
+def recorded(home: pathlib.Path, name: str, seconds_later: int = 5, archive: pathlib.Path = ARCHIVE,
+             kind: type[Site] = Site) -> Iterator[Site]:
     """A site with that recording. The first word of its name is its entrance."""
-    with new_site(home, name.partition('-')[0]) as site:
+    with new_site(home, name.partition('-')[0], kind) as site:
         unpack(archive, name, site.data)
         seconds = int((site.data / 'recorded-at').read_text()) + seconds_later - round(time.time())
         if ON_POSTGRES:
