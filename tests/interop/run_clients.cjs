@@ -45,7 +45,7 @@ const clients = {
   },
 
   async got(load, url, timeout, ca) {
-    const { got } = await import('got-14'); // it has no CommonJS build
+    const { default: got } = await import('got'); // it has no CommonJS build
     await got.post(url, { json: body, timeout: { request: timeout }, https: { certificateAuthority: ca } });
   },
 
