@@ -70,7 +70,7 @@ static char *digits(char *out, unsigned number, int count)
 }
 
 /* Each request writes several: strftime() and its locale would be felt. */
-void time_format(int64_t wall_ms, char out[25])
+const char *time_format(int64_t wall_ms, char out[25])
 {
 	const int64_t first = -62167219200000, last = 253402300799999; /* the years 0 and 9999 */
 	int64_t ms = wall_ms < first ? first : wall_ms > last ? last : wall_ms;
@@ -78,22 +78,24 @@ void time_format(int64_t wall_ms, char out[25])
 	time_t when = (time_t)seconds;
 	unsigned millis = (unsigned)(ms - seconds * 1000) % 1000;
 	struct tm parts;
+	char *at;
 
 	gmtime_r(&when, &parts);
-	out = digits(out, (unsigned)(parts.tm_year + 1900) % 10000, 4);
-	*out++ = '-';
-	out = digits(out, (unsigned)parts.tm_mon + 1, 2);
-	*out++ = '-';
-	out = digits(out, (unsigned)parts.tm_mday, 2);
-	*out++ = 'T';
-	out = digits(out, (unsigned)parts.tm_hour, 2);
-	*out++ = ':';
-	out = digits(out, (unsigned)parts.tm_min, 2);
-	*out++ = ':';
-	out = digits(out, (unsigned)parts.tm_sec, 2);
-	*out++ = '.';
-	out = digits(out, millis, 3);
-	memcpy(out, "Z", 2);
+	at = digits(out, (unsigned)(parts.tm_year + 1900) % 10000, 4);
+	*at++ = '-';
+	at = digits(at, (unsigned)parts.tm_mon + 1, 2);
+	*at++ = '-';
+	at = digits(at, (unsigned)parts.tm_mday, 2);
+	*at++ = 'T';
+	at = digits(at, (unsigned)parts.tm_hour, 2);
+	*at++ = ':';
+	at = digits(at, (unsigned)parts.tm_min, 2);
+	*at++ = ':';
+	at = digits(at, (unsigned)parts.tm_sec, 2);
+	*at++ = '.';
+	at = digits(at, millis, 3);
+	memcpy(at, "Z", 2);
+	return out;
 }
 
 bool env_is_host(void)

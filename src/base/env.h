@@ -58,9 +58,11 @@ static inline void env_random(const struct env *env, void *out, size_t len)
 
 /*
  * RFC 3339 in UTC with milliseconds ("2026-01-31T08:15:00.250Z") into `out`: 24
- * characters and a NUL. Times outside the years 0–9999 are clamped.
+ * characters and a NUL. Times outside the years 0–9999 are clamped. Returns `out`.
  */
-void time_format(int64_t wall_ms, char out[25]);
+const char *time_format(int64_t wall_ms, char out[25]);
+/* The same as an argument. The text lives until the end of the enclosing block or branch. */
+#define FORMAT_TIME(wall_ms) time_format(wall_ms, (char[25]){})
 
 /* For pthread_cond_timedwait(): a deadline by `clock`, and a condition that uses CLOCK_MONOTONIC.
  */

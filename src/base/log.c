@@ -219,8 +219,6 @@ static void put_escaped(struct log_line *line, struct str text)
 
 void log_begin(struct log_line *line, struct log *log, enum log_level level, const char *event)
 {
-	char when[25];
-
 	line->log = (log && (int)level >= atomic_load_explicit(&log->level, memory_order_relaxed))
 			    ? log
 			    : NULL;
@@ -229,9 +227,8 @@ void log_begin(struct log_line *line, struct log *log, enum log_level level, con
 	line->is_cut = false;
 	if (!line->log)
 		return;
-	time_format(env_wall_ms(log->env), when);
 	put(line, "{\"time\":\"", 9);
-	put(line, when, 24);
+	put(line, FORMAT_TIME(env_wall_ms(log->env)), 24);
 	put(line, "\"", 1);
 	log_text(line, "level", level_names[level]);
 	log_text(line, "event", event);

@@ -26,6 +26,8 @@ struct host host_of_url(const struct settings_url *url);
 
 /* Writes it as host_read() reads it, leaving out `usual_port`. Returns `out`. */
 const char *host_write(const struct host *host, uint16_t usual_port, char out[HOST_TEXT_SIZE]);
+/* The same as an argument. The text lives until the end of the enclosing block or branch. */
+#define FORMAT_HOST(host, usual_port) host_write(host, usual_port, (char[HOST_TEXT_SIZE]){})
 
 static inline bool host_equal(const struct host *a, const struct host *b)
 {

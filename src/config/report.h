@@ -30,5 +30,7 @@ enum { QUOTE_SIZE = 80 };
  * Writes to `out` and returns it.
  */
 const char *quote(char out[QUOTE_SIZE], struct str text);
+/* The same as an argument. The text lives until the end of the enclosing block or branch. */
+#define QUOTE(text) quote((char[QUOTE_SIZE]){}, text)
 
 #endif

@@ -77,8 +77,10 @@ struct operation_id {
 	uint8_t bytes[OPERATION_ID_SIZE];
 };
 
-/* 29 characters and a NUL. */
-void operation_id_write(const struct operation_id *id, char out[OPERATION_ID_TEXT + 1]);
+/* 29 characters and a NUL. Returns `out`. */
+const char *operation_id_write(const struct operation_id *id, char out[OPERATION_ID_TEXT + 1]);
+/* The same as an argument. The text lives until the end of the enclosing block or branch. */
+#define FORMAT_ID(id) operation_id_write(id, (char[OPERATION_ID_TEXT + 1]){})
 /* Either case; false if it is not exactly one id (I, L, O and U are no digits). */
 bool operation_id_read(struct str text, struct operation_id *out_id);
 

@@ -12,7 +12,7 @@ static const char alphabet[] = "0123456789ABCDEFGHJKMNPQRSTVWXYZ";
 
 enum { PREFIX_LENGTH = 3, DIGITS = OPERATION_ID_TEXT - PREFIX_LENGTH };
 
-void operation_id_write(const struct operation_id *id, char out[OPERATION_ID_TEXT + 1])
+const char *operation_id_write(const struct operation_id *id, char out[OPERATION_ID_TEXT + 1])
 {
 	uint64_t high = bytes_to_u64(id->bytes), low = bytes_to_u64(id->bytes + 8);
 
@@ -23,6 +23,7 @@ void operation_id_write(const struct operation_id *id, char out[OPERATION_ID_TEX
 		high >>= 5;
 	}
 	out[OPERATION_ID_TEXT] = '\0';
+	return out;
 }
 
 static int digit_of(char c)

@@ -28,17 +28,16 @@ void cap_write_json(struct json_writer *json, const struct store_cap *use)
 
 void cap_warn(struct log *log, const struct store_cap *use, struct str business_key)
 {
-	char cap[CAP_TEXT], until[25];
+	char cap[CAP_TEXT];
 	struct log_line line;
 
 	if (use->has_refused)
 		return;
-	time_format(use->until_ms, until);
 	log_begin(&line, log, LOG_WARNING, "cap-reached");
 	log_str(&line, "action", use->action);
 	log_str(&line, "account", use->account);
 	log_text(&line, "cap", cap_describe(&use->cap, cap));
-	log_text(&line, "until", until);
+	log_text(&line, "until", FORMAT_TIME(use->until_ms));
 	if (business_key.len)
 		log_str(&line, "business_key", business_key);
 	log_text(&line, "next", CAP_FULL_NEXT);

@@ -378,9 +378,9 @@ int problem_retry_after(const struct problem_facts *facts)
 static void write_operation(struct json_writer *json, const char *name,
 			    const struct operation_id *operation, enum operation_state state)
 {
-	char id[OPERATION_ID_TEXT + 1], url[80];
+	char url[80];
+	const char *id = FORMAT_ID(operation);
 
-	operation_id_write(operation, id);
 	snprintf(url, sizeof(url), "/.counterfoil/operations/%s", id);
 	json_put_object(json, name);
 	json_put_c_text(json, "id", id);

@@ -159,11 +159,10 @@ static void write_proxy(const char *url, struct buf *out)
 	bool is_socks = str_starts_with_nocase(str_from(url), STR("socks"));
 	bool is_tls = str_starts_with_nocase(str_from(url), STR("https://"));
 	const char *kind = is_socks ? "SOCKS5" : is_tls ? "HTTPS" : "PROXY";
-	char text[HOST_TEXT_SIZE];
 	struct host host;
 
 	if (host_read(str_cut(rest, str_find(rest, '/')), &host))
-		buf_printf(out, "'%s %s'", kind, host_write(&host, 0, text));
+		buf_printf(out, "'%s %s'", kind, FORMAT_HOST(&host, 0));
 	else
 		buf_append_str(out, STR("'DIRECT'"));
 }

@@ -197,12 +197,10 @@ static void answer_refusal(struct api_call *call)
 
 static void log_answer(struct api_call *call, const struct answering *answering)
 {
-	char id[OPERATION_ID_TEXT + 1];
 	struct log_line line;
 
-	operation_id_write(&answering->id, id);
 	log_begin(&line, call->admin->gate->log, LOG_INFO, "approval-answered");
-	log_text(&line, "operation", id);
+	log_text(&line, "operation", FORMAT_ID(&answering->id));
 	log_str(&line, "by", call->caller.credential);
 	log_text(&line, "verdict", answering->is_approval ? "approved" : "denied");
 	log_text(&line, "state", operation_state_name(call->command.operation.state));

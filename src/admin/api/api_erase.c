@@ -11,7 +11,6 @@ static const char *how_to_finish(const struct store_operation *operation, struct
 {
 	const char *fact = "The write has not been sent. Wait for it to finish, or cancel it";
 	const char *verb = "cancel";
-	char id[OPERATION_ID_TEXT + 1];
 
 	if (operation->state == STATE_UNKNOWN || record_is_running_job(operation)) {
 		fact = "The write's outcome is not known. Check the upstream, and add --did-not "
@@ -21,9 +20,8 @@ static const char *how_to_finish(const struct store_operation *operation, struct
 		return "Nothing was erased. The write is in flight. Wait for it to finish, and use "
 		       "op resolve if its outcome is then unknown.";
 	}
-	operation_id_write(&operation->id, id);
 	return arena_printf(mem, "Nothing was erased. %s: counterfoil op %s %s --why TEXT", fact,
-			    verb, id)
+			    verb, FORMAT_ID(&operation->id))
 		.at;
 }
 

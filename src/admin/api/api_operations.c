@@ -195,12 +195,10 @@ void api_announce_decision(struct api_call *call, const struct decision *decisio
 {
 	const struct store_command *command = &call->command;
 	struct gate *gate = call->admin->gate;
-	char id[OPERATION_ID_TEXT + 1];
 	struct log_line line;
 
-	operation_id_write(&command->operation.id, id);
 	log_begin(&line, call->admin->gate->log, LOG_INFO, "operation-moved");
-	log_text(&line, "operation", id);
+	log_text(&line, "operation", FORMAT_ID(&command->operation.id));
 	log_str(&line, "by", decision->by);
 	log_text(&line, "verb", decision_kind_name(decision->kind));
 	log_text(&line, "state", operation_state_name(call->command.operation.state));

@@ -115,11 +115,10 @@ static void write_difference(const char *id, const struct audit_difference *diff
 void audit_view_difference(bool is_json, const struct operation_id *id,
 			   const struct audit_difference *difference)
 {
-	char text[OPERATION_ID_TEXT + 1];
 	[[gnu::cleanup(buf_fini)]] struct buf out = {.max = SAID_MAX};
 	[[gnu::cleanup(buf_fini)]] struct buf line = {.max = SAID_MAX};
+	const char *text = FORMAT_ID(id);
 
-	operation_id_write(id, text);
 	if (is_json) {
 		write_difference(text, difference, &line);
 		terminal_append_json(&out, buf_str(&line));

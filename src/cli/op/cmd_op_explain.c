@@ -200,7 +200,6 @@ static int find_by(struct inquiry *inquiry, bool in_log, struct str value)
 static int find_in_indexes(struct inquiry *inquiry)
 {
 	struct str query = str_from(inquiry->query);
-	char text[OPERATION_ID_TEXT + 1];
 	struct operation_id id;
 	int r;
 
@@ -208,8 +207,7 @@ static int find_in_indexes(struct inquiry *inquiry)
 	r = find_by(inquiry, false, query);
 	if (r != EXIT_DONE || !operation_id_read(query, &id))
 		return r == EXIT_DONE ? find_by(inquiry, true, query) : r;
-	operation_id_write(&id, text);
-	return inquiry->count ? r : find_by(inquiry, true, str_from(text));
+	return inquiry->count ? r : find_by(inquiry, true, str_from(FORMAT_ID(&id)));
 }
 
 static int find_in_responses(struct inquiry *inquiry, struct str query)

@@ -9,7 +9,7 @@ enum { FIX_MAX = 256 };
 
 static int run(const struct command_call *call)
 {
-	char shown[QUOTE_SIZE], fix[FIX_MAX];
+	char fix[FIX_MAX];
 	struct profile profile;
 	struct str name;
 
@@ -22,7 +22,7 @@ static int run(const struct command_call *call)
 	name = str_from(call->operands[0]);
 	if (!profile_find(name, &profile)) {
 		profile_suggest(name, fix, sizeof(fix));
-		command_message("unknown profile `%s`; %s", quote(shown, name), fix);
+		command_message("unknown profile `%s`; %s", QUOTE(name), fix);
 		return EXIT_USAGE;
 	}
 	fputs(profile.text.at, stdout);

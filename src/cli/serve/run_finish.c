@@ -20,12 +20,9 @@ enum {
 
 static void announce(const struct report_finishing *open)
 {
-	char until[25];
-
-	time_format(open->until_ms, until);
 	command_message("waiting for %zu write%s that the gateway is finishing, until %s at the "
 			"latest; a signal ends the wait",
-			open->count, open->count == 1 ? "" : "s", until);
+			open->count, open->count == 1 ? "" : "s", FORMAT_TIME(open->until_ms));
 }
 
 /* A drill waits for such writes itself, with a shorter `settle`, and judges what was made. */

@@ -250,7 +250,6 @@ static void print_hosts(struct proxy_listener *listener, bool has_file, struct s
 {
 	const struct run_shared *shared = listener->link->shared;
 	struct contacts *contacts = &listener->contacts;
-	char text[HOST_TEXT_SIZE];
 	const struct host *hosts[CONTACTS_MAX];
 	size_t total = 0, count, width = 0;
 	[[gnu::cleanup(buf_fini)]] struct buf line = {.max = LINE_MAX_BYTES};
@@ -276,7 +275,7 @@ static void print_hosts(struct proxy_listener *listener, bool has_file, struct s
 			   STR("The command contacted no host, or it ignores HTTPS_PROXY and "
 			       "cannot be protected."));
 	for (size_t i = 0; i < count; i++) {
-		size_t len = strlen(host_write(hosts[i], 0, text));
+		size_t len = strlen(FORMAT_HOST(hosts[i], 0));
 
 		width = len > width ? len : width;
 	}
@@ -284,7 +283,7 @@ static void print_hosts(struct proxy_listener *listener, bool has_file, struct s
 		print_line(INDENT, &line);
 	for (size_t i = 0; i < count; i++) {
 		buf_printf(&line, "  %-*s", has_file ? 0 : (int)width + 2,
-			   host_write(hosts[i], 0, text));
+			   FORMAT_HOST(hosts[i], 0));
 		if (!has_file)
 			append_flag(hosts[i], &line);
 		print_line(INDENT, &line);

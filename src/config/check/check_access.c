@@ -19,7 +19,6 @@ int read_accounts(struct reading *reading, const struct setting *setting,
 {
 	static const char fix[] =
 		"list exact names, as in [payroll, support], or write `all` without brackets";
-	char shown[QUOTE_SIZE];
 
 	member->is_given = true;
 	member->is_restricted = node->kind == NODE_LIST;
@@ -31,7 +30,7 @@ int read_accounts(struct reading *reading, const struct setting *setting,
 		     str_contains(item->text, STR("*"))))
 			value_report(reading, setting, item->place, fix,
 				     "lists `%s`, which is not an account's name",
-				     quote(shown, item->text));
+				     QUOTE(item->text));
 	}
 	return read_strings(reading, setting, &member->names, node);
 }

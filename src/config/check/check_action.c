@@ -42,7 +42,6 @@ static void find_upstream(struct reading *reading, struct action_draft *draft)
 	struct settings *settings = reading->settings;
 	const struct node *upstreams = node_at(reading->root, "upstreams");
 	struct str name = draft->upstream.len > 0 ? draft->upstream : STR("default");
-	char shown[QUOTE_SIZE];
 
 	for (size_t i = 0; i < settings->upstream_count; i++) {
 		if (str_equal(settings->upstreams[i].name, name)) {
@@ -54,7 +53,7 @@ static void find_upstream(struct reading *reading, struct action_draft *draft)
 		return;
 	report_add(reading->report, draft_place(draft, "upstream"),
 		   "declare it under upstreams, or use an existing name", "unknown upstream `%s`",
-		   quote(shown, name));
+		   QUOTE(name));
 }
 
 static void take_statuses(struct reading *reading, struct action_draft *draft)
@@ -199,17 +198,16 @@ static void check_summary_name(struct reading *reading, struct action_draft *dra
 {
 	const struct action *action = &draft->action;
 	const struct action_field *field = action_summary_field(action, name);
-	char shown[QUOTE_SIZE];
 	size_t unused;
 
 	if (field && field->is_secret)
 		report_add(reading->report, draft_place(draft, "summary"),
 			   "remove it from the summary",
-			   "summary would reveal the secret field {%s}", quote(shown, name));
+			   "summary would reveal the secret field {%s}", QUOTE(name));
 	else if (!field && !route_parameter(&action->route, name, &unused))
 		report_add(reading->report, draft_place(draft, "summary"),
 			   "use a declared field or a route parameter",
-			   "summary uses {%s}, which is not declared", quote(shown, name));
+			   "summary uses {%s}, which is not declared", QUOTE(name));
 }
 
 static void check_summary(struct reading *reading, struct action_draft *draft)

@@ -271,7 +271,6 @@ static void check_summary(struct reading *reading, const struct action_draft *dr
 	const struct action *action = &draft->action;
 	struct str rest = action->approval.summary, literal, name;
 	struct place place = draft_place(draft, "approval.summary");
-	char shown[QUOTE_SIZE];
 	size_t unused;
 
 	if (draft_is_refused(draft, "fields") || draft_is_refused(draft, "route"))
@@ -284,12 +283,11 @@ static void check_summary(struct reading *reading, const struct action_draft *dr
 		if (field && field->is_secret)
 			report_add(reading->report, place, "remove it from the summary",
 				   "approval.summary would reveal the secret field {%s}",
-				   quote(shown, name));
+				   QUOTE(name));
 		else if (!field && !route_parameter(&action->route, name, &unused))
-			report_add(reading->report, place,
-				   "use a declared field or a route parameter",
-				   "approval.summary uses {%s}, which is not declared",
-				   quote(shown, name));
+			report_add(
+				reading->report, place, "use a declared field or a route parameter",
+				"approval.summary uses {%s}, which is not declared", QUOTE(name));
 	}
 }
 
@@ -297,15 +295,13 @@ static void check_summary(struct reading *reading, const struct action_draft *dr
 static void check_units(struct reading *reading, struct place place, struct str parent,
 			const struct action_field *fields, size_t count)
 {
-	char shown[QUOTE_SIZE];
-
 	for (size_t i = 0; i < count; i++) {
 		struct str name = fields[i].name.len ? fields[i].name : parent;
 
 		if (fields[i].lacks_unit)
 			report_add(reading->report, place, MEND_UNIT,
 				   "approval reads the money field `%s`, which has no `unit`",
-				   quote(shown, name));
+				   QUOTE(name));
 		check_units(reading, place, name, fields[i].fields, fields[i].field_count);
 	}
 }

@@ -139,7 +139,7 @@ int check_probe_command(struct reading *reading, struct action_draft *draft)
 	struct rule_inquiry *probe = &draft->action.probe;
 	struct arena *mem = &reading->settings->mem;
 	struct hasher hasher = hasher_of(STR("command"));
-	char file[PATH_MAX], shown[QUOTE_SIZE];
+	char file[PATH_MAX];
 	struct rule_command *command;
 	struct str variables;
 
@@ -174,6 +174,6 @@ int check_probe_command(struct reading *reading, struct action_draft *draft)
 			     "install it, or give its path from this file's directory, as in "
 			     "[./find, ARGUMENT]",
 			     "the program `%s` of probe.command is missing or not executable",
-			     quote(shown, words->texts[0]));
+			     QUOTE(words->texts[0]));
 	return 0;
 }

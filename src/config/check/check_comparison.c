@@ -23,8 +23,6 @@ static bool has_pasted_punctuation(struct str text)
 static void warn_of_value(struct reading *reading, const struct setting *setting,
 			  const struct node *node)
 {
-	char shown[QUOTE_SIZE];
-
 	if (node->is_plain && !node->text.len)
 		reading_warn(reading, node->place, "add the value, or write null",
 			     "`%s` has no value, so it compares with null",
@@ -33,27 +31,24 @@ static void warn_of_value(struct reading *reading, const struct setting *setting
 		reading_warn(
 			reading, node->place,
 			"list exact values under `in`, or use `matches` in an approval condition",
-			"`%s` is compared as literal text, not as a pattern",
-			quote(shown, node->text));
+			"`%s` is compared as literal text, not as a pattern", QUOTE(node->text));
 }
 
 static void check_value(struct reading *reading, const struct setting *setting,
 			const struct node *node)
 {
-	char shown[QUOTE_SIZE];
-
 	if (node->is_block && str_find(node->text, '\n') + 1 == node->text.len)
 		value_report(reading, setting, node->place, "start the block with |- or >-",
 			     "ends with a line break, so it would not match");
 	else if (node->unexpanded.at && !node->text.len && !node->is_refused)
 		value_report(reading, setting, node->place,
 			     "set the variable, or give a default as in ${NAME:-default}",
-			     "is `%s`, which expands to nothing", quote(shown, node->unexpanded));
+			     "is `%s`, which expands to nothing", QUOTE(node->unexpanded));
 	else if (node->is_plain && is_unbraced_variable(node->text))
 		value_report(
 			reading, setting, node->place,
 			"write a variable as ${NAME}, or quote the value if it is literal text",
-			"contains `%s`, which is not expanded", quote(shown, node->text));
+			"contains `%s`, which is not expanded", QUOTE(node->text));
 	else if (node->is_plain && has_pasted_punctuation(node->text))
 		value_report(reading, setting, node->place,
 			     "use straight quotes and ordinary spaces, or quote the value if it is "

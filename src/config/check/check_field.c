@@ -213,7 +213,6 @@ static void check_currency(struct checking *checking)
 	struct action_field *field = checking->field;
 	struct str currency = checking->draft->currency;
 	const struct action_field *other = find_beside(checking, currency);
-	char shown[QUOTE_SIZE];
 
 	if (field->type != FIELD_MONEY)
 		return;
@@ -223,7 +222,7 @@ static void check_currency(struct checking *checking)
 			 "has type money but no currency");
 	} else if (other && (other->type != FIELD_STRING || other->is_server_assigned)) {
 		complain(checking, "currency", "use a string field that the caller sends",
-			 "takes its currency from %s, which is %s", quote(shown, currency),
+			 "takes its currency from %s, which is %s", QUOTE(currency),
 			 other->is_server_assigned ? "server_assigned" : "not a string");
 	} else if (other) {
 		field->currency_field = currency;
@@ -231,10 +230,10 @@ static void check_currency(struct checking *checking)
 		complain(checking, "currency",
 			 "declare that field at the same level, or use a code such as EUR",
 			 "takes its currency from %s, which is not a sibling field",
-			 quote(shown, currency));
+			 QUOTE(currency));
 	} else if (money_exponent(currency) < 0) {
 		complain(checking, "currency", "use an ISO 4217 code, such as EUR",
-			 "has the currency %s, which %s", quote(shown, currency),
+			 "has the currency %s, which %s", QUOTE(currency),
 			 money_exponent(currency) == -2 ? "has no minor unit" : "is unknown");
 	} else {
 		field->currency = currency;
@@ -324,7 +323,7 @@ static int check_value(struct checking *checking, const char *key, const struct 
 {
 	struct action_field probe = probe_of(checking->field, strcmp(key, "enum") == 0);
 	struct place place = at->place;
-	char detail[200] = "", shown[QUOTE_SIZE];
+	char detail[200] = "";
 	struct arena mem;
 	int r;
 
@@ -336,7 +335,7 @@ static int check_value(struct checking *checking, const char *key, const struct 
 	report_add(checking->reading->report, place, mend_of(checking, value),
 		   "%s of the field %s fails validation (%.*s)",
 		   strcmp(key, "enum") == 0 ? "an enum value" : "the default",
-		   quote(shown, checking->field->name), (int)length_without_stop(detail), detail);
+		   QUOTE(checking->field->name), (int)length_without_stop(detail), detail);
 	checking->draft->is_wrong = true;
 	return 0;
 }

@@ -152,7 +152,6 @@ static void check_pointer(const struct asking *asking, struct str pointer)
 					  .keeps_unknown = action->keeps_unknown};
 	const struct action_field *field = &root;
 	struct str rest = pointer;
-	char shown[QUOTE_SIZE];
 
 	while (rest.len > 0 && !field->is_secret && !field->is_server_assigned) {
 		bool is_open = field->keeps_unknown || field->type == FIELD_ANY;
@@ -160,7 +159,7 @@ static void check_pointer(const struct asking *asking, struct str pointer)
 		field = action_field_enter(field->fields, field->field_count, &rest);
 		if (!field && !is_open && !asking->is_job)
 			complain(asking, "get", "declare the field under fields",
-				 "uses {%s}, which is not declared", quote(shown, pointer));
+				 "uses {%s}, which is not declared", QUOTE(pointer));
 		if (!field)
 			return;
 	}
@@ -202,7 +201,6 @@ static void check_name(const struct asking *asking, struct str name)
 	const struct rule_part *part = key_part(action, name);
 	size_t unused;
 	bool is_declared = field || part || route_parameter(&action->route, name, &unused);
-	char shown[QUOTE_SIZE];
 	bool is_of_marker = template_is_marker_name(action, name);
 	/* Every field is part of such a write's key. */
 	bool is_content = action->unique.is_per_content && asking->inquiry &&
@@ -231,7 +229,7 @@ static void check_name(const struct asking *asking, struct str name)
 		complain(asking, "get",
 			 "use {downstream_key} if the action has one, or else {token}",
 			 "uses {%s}, which the gateway may replace before it sends the write",
-			 quote(shown, name));
+			 QUOTE(name));
 	else if (field)
 		check_field_name(asking, field);
 	else if (!is_declared && !asking->is_job && !action->has_fields)
@@ -244,7 +242,7 @@ static void check_name(const struct asking *asking, struct str name)
 				 ? "use a field, a JSON pointer, a route parameter, token, "
 				   "downstream_key or operation"
 				 : "use a field, a JSON pointer, a route parameter or token",
-			 "uses {%s}, which is not declared", quote(shown, name));
+			 "uses {%s}, which is not declared", QUOTE(name));
 }
 
 static bool is_known_name(const struct asking *asking, struct str name)
@@ -317,14 +315,13 @@ static void check_literal(const struct asking *asking, struct str literal)
 static void check_spelling(const struct asking *asking, struct str rest)
 {
 	struct str literal, name;
-	char shown[QUOTE_SIZE];
 
 	while (template_next(&rest, &literal, &name)) {
 		check_literal(asking, literal);
 		if (name.len && literal.len && literal.at[literal.len - 1] == '$')
 			complain(asking, "get", "remove the $, or write a literal one as %24",
 				 "contains ${%s}, which would send a $ before the value",
-				 quote(shown, name));
+				 QUOTE(name));
 	}
 }
 
@@ -450,22 +447,19 @@ static bool is_searched(const struct action *action, struct str name)
 /* A key that is forwarded by default needs no pattern. It then counts as untested. */
 static void require_pattern(const struct asking *asking, struct str name)
 {
-	char shown[QUOTE_SIZE];
-
 	if (str_equal(name, STR(TEMPLATE_DOWNSTREAM_KEY)) && !asking->inquiry->command &&
 	    !draft_gives(asking->draft, "downstream_key.from"))
 		return;
 	if (is_searched(&asking->draft->action, name) && !node_key(node_of(asking, "values"), name))
 		complain(asking, "values",
 			 "add it with a pattern for its tested values, or with '.*' for any value",
-			 "lacks `%s`, which the probe searches for", quote(shown, name));
+			 "lacks `%s`, which the probe searches for", QUOTE(name));
 }
 
 static void check_listed_values(const struct asking *asking)
 {
 	const struct action *action = &asking->draft->action;
 	struct str templates[] = {action->probe.get, action->probe.preferred}, literal, name;
-	char shown[QUOTE_SIZE];
 
 	for (const struct node *key = node_of(asking, "values")->first; key; key = key->next) {
 		if (!is_searched(action, key->text))
@@ -476,7 +470,7 @@ static void check_listed_values(const struct asking *asking)
 					: "remove it, or spell it as in the search's braces",
 				"probe.values lists `%s`, which is not a client's value that the "
 				"probe searches for",
-				quote(shown, key->text));
+				QUOTE(key->text));
 	}
 	for (size_t i = 0; action->probe.command && i < action->unique.count; i++)
 		require_pattern(asking, action->unique.by[i].name);

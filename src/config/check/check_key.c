@@ -194,7 +194,6 @@ static void check_lists(struct reading *reading, const struct action_draft *draf
 {
 	static const char fix[] = "use the batch's own ID, such as by: [batch_id]";
 	const struct rule_unique *unique = &draft->action.unique;
-	char shown[QUOTE_SIZE];
 
 	for (size_t i = 0; i < unique->count; i++) {
 		struct naming naming = naming_at(reading, draft, "unique.by", unique->by[i].name);
@@ -211,7 +210,7 @@ static void check_lists(struct reading *reading, const struct action_draft *draf
 			reading_warn(reading, naming.place, fix,
 				     "unique.by refers to `%s`, which is one item of a list, so a "
 				     "reordered or shortened batch is sent again",
-				     quote(shown, naming.name));
+				     QUOTE(naming.name));
 	}
 }
 

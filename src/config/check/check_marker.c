@@ -307,7 +307,7 @@ static struct str unknown_placeholder(const struct json_value *value)
 void check_found_body(struct reading *reading, const struct action_draft *draft, const char *name,
 		      const struct rule_inquiry *inquiry)
 {
-	char key[KEY_MAX], shown[QUOTE_SIZE];
+	char key[KEY_MAX];
 	struct str unknown;
 
 	if (!inquiry->found_body)
@@ -317,7 +317,7 @@ void check_found_body(struct reading *reading, const struct action_draft *draft,
 	if (unknown.len)
 		report_add(reading->report, draft_place(draft, key),
 			   "use {result}, {result/pointer} or {request/pointer} as a whole string",
-			   "%s has the unknown placeholder `%s`", key, quote(shown, unknown));
+			   "%s has the unknown placeholder `%s`", key, QUOTE(unknown));
 	if (inquiry->found_wrap.len)
 		complain(reading, draft, key, "cannot be combined with found.wrap",
 			 "remove one of them");

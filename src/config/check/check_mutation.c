@@ -68,7 +68,6 @@ int check_mutation(struct reading *reading, struct action_draft *draft)
 					       "downstream_key.field"};
 	struct settings *settings = reading->settings;
 	struct action *action = &draft->action;
-	char shown[QUOTE_SIZE];
 
 	if (action->operation.len)
 		check_operation(reading, draft);
@@ -79,7 +78,7 @@ int check_mutation(struct reading *reading, struct action_draft *draft)
 		report_add(reading->report, draft_place(draft, "mutation"),
 			   "use one field of the schema's Mutation type, such as issueCreate",
 			   "mutation is `%s`, which is not a GraphQL name",
-			   quote(shown, action->mutation));
+			   QUOTE(action->mutation));
 	reject_settings(reading, draft, excluded, sizeof(excluded) / sizeof(excluded[0]),
 			"mutation");
 	if (!action->method.len || action->upstream >= settings->upstream_count)

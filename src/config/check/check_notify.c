@@ -27,7 +27,6 @@ static void select_events(struct reading *reading)
 {
 	struct settings *settings = reading->settings;
 	const struct text_list *names = &settings->notify.event_names;
-	char shown[QUOTE_SIZE];
 
 	if (!names->count)
 		settings->notify.events =
@@ -41,8 +40,7 @@ static void select_events(struct reading *reading)
 		if (!event)
 			report_add(reading->report, check_place(reading, "notify.events"),
 				   "use approvals, unknown, restore, pause or caps",
-				   "notify.events has no event `%s`",
-				   quote(shown, names->texts[i]));
+				   "notify.events has no event `%s`", QUOTE(names->texts[i]));
 	}
 }
 

@@ -13,14 +13,14 @@ enum { MEND_MAX = 256, WHAT_MAX = 320 };
 
 void naming_complain(const struct naming *naming, const char *mend, const char *format, ...)
 {
-	char what[WHAT_MAX], shown[QUOTE_SIZE];
+	char what[WHAT_MAX];
 	va_list arguments;
 
 	va_start(arguments, format);
 	vsnprintf(what, sizeof(what), format, arguments);
 	va_end(arguments);
 	report_add(naming->reading->report, naming->place, mend, "%s refers to `%s`, %s",
-		   naming->key, quote(shown, naming->name), what);
+		   naming->key, QUOTE(naming->name), what);
 }
 
 static void take_field(struct naming *naming, const struct action_field *field)
@@ -94,7 +94,7 @@ static void complain_of_undeclared(const struct naming *naming)
 {
 	const struct action *action = &naming->draft->action;
 	size_t best = nearest_allowance(naming->name) + 1;
-	char mend[MEND_MAX], shown[QUOTE_SIZE];
+	char mend[MEND_MAX];
 
 	snprintf(mend, sizeof(mend), "use a declared field or a route parameter");
 	for (size_t i = 0; i < action->field_count; i++) {
@@ -103,8 +103,7 @@ static void complain_of_undeclared(const struct naming *naming)
 		if (distance >= best)
 			continue;
 		best = distance;
-		snprintf(mend, sizeof(mend), "did you mean %s?",
-			 quote(shown, action->fields[i].name));
+		snprintf(mend, sizeof(mend), "did you mean %s?", QUOTE(action->fields[i].name));
 	}
 	naming_complain(naming, mend, "which is not declared");
 }

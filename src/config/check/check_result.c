@@ -27,7 +27,7 @@ static bool is_ignorable(struct str entry, bool is_tool)
 static void check_ignore(struct reading *reading, const struct action_draft *draft,
 			 const char *name, const struct text_list *ignore)
 {
-	char key[KEY_MAX], shown[QUOTE_SIZE];
+	char key[KEY_MAX];
 
 	snprintf(key, sizeof(key), "%s.absent.ignore", name);
 	for (size_t i = 0; i < ignore->count; i++) {
@@ -40,7 +40,7 @@ static void check_ignore(struct reading *reading, const struct action_draft *dra
 					   : "use a JSON pointer such as /total, a header "
 					     "name, or a query parameter such as \"?notify\"",
 				   "%s lists `%s`, which names no field", key,
-				   quote(shown, ignore->texts[i]));
+				   QUOTE(ignore->texts[i]));
 	}
 }
 
@@ -66,7 +66,7 @@ static void check_rename(struct reading *reading, const struct action_draft *dra
 {
 	static const char fix[] = "map each field of the result to its name in the normal "
 				  "response, as in rename: {id: silenceID}";
-	char key[KEY_MAX], shown[QUOTE_SIZE];
+	char key[KEY_MAX];
 
 	snprintf(key, sizeof(key), "%s.found.rename", name);
 	if (renames->type != JSON_OBJECT) {
@@ -79,7 +79,7 @@ static void check_rename(struct reading *reading, const struct action_draft *dra
 
 		if (error)
 			report_add(reading->report, draft_place(draft, key), fix, "`%s` in %s %s",
-				   quote(shown, renames->object.members[i].name), key, error);
+				   QUOTE(renames->object.members[i].name), key, error);
 	}
 }
 

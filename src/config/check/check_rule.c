@@ -135,7 +135,6 @@ static void check_sent(struct reading *reading, const struct action_draft *draft
 		       struct str header)
 {
 	const struct action *action = &draft->action;
-	char shown[QUOTE_SIZE];
 
 	for (size_t i = 0; i < action->header_count; i++) {
 		if (text_names_header(action->headers[i], header))
@@ -143,7 +142,7 @@ static void check_sent(struct reading *reading, const struct action_draft *draft
 				   "remove it from headers, or use a different header",
 				   "%s is %s, which the gateway sets, but headers lists it as sent "
 				   "by the caller",
-				   key, quote(shown, header));
+				   key, QUOTE(header));
 	}
 }
 

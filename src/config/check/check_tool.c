@@ -128,7 +128,6 @@ static int resolve_tool(struct reading *reading, struct action_draft *draft)
 	struct action *action = &draft->action;
 	struct str name = str_of(draft->tool.at, str_find(draft->tool, '/')), path;
 	const struct settings_mcp_server *server = settings_mcp_server(settings, name);
-	char shown[QUOTE_SIZE];
 	const char *unused;
 	int r;
 
@@ -140,11 +139,11 @@ static int resolve_tool(struct reading *reading, struct action_draft *draft)
 	if (r != 0 || !action->tool.len || strpbrk(action->tool.at, "*?")) {
 		report_add(reading->report, draft_place(draft, "tool"),
 			   "name one tool as SERVER/TOOL, such as mail/send", "invalid tool `%s`",
-			   quote(shown, draft->tool));
+			   QUOTE(draft->tool));
 	} else if (!server) {
 		report_add(reading->report, draft_place(draft, "tool"),
 			   "list it in mcp_servers, as in mcp_servers: {mail: {}}",
-			   "unknown MCP server `%s`", quote(shown, name));
+			   "unknown MCP server `%s`", QUOTE(name));
 	} else {
 		settings->mcp.servers[server - settings->mcp.servers].has_actions = true;
 		action->server = server->name;

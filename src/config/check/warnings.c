@@ -50,7 +50,6 @@ static void warn_of_upstream(struct reading *reading, const struct settings_upst
 {
 	const struct node *map = node_at(node_at(reading->root, "upstreams"), upstream->name.at);
 	const struct host own = host_of_url(&upstream->url);
-	char text[HOST_TEXT_SIZE];
 
 	if (node_at(map, "hosts") && own.port && !upstream->credential.secret.len &&
 	    !settings_intercepts(reading->settings, &own))
@@ -58,7 +57,7 @@ static void warn_of_upstream(struct reading *reading, const struct settings_upst
 				"if programs call it, add it to the `hosts` of one of them",
 				"a run does not intercept %s, because upstream %s shares it with "
 				"another",
-				host_write(&own, upstream->url.is_tls ? 443 : 80, text),
+				FORMAT_HOST(&own, upstream->url.is_tls ? 443 : 80),
 				upstream->name.at);
 	if (upstream->credential.secret.len && !upstream->credential.allow_unauthenticated &&
 	    !authenticates_callers(reading->settings))

@@ -64,7 +64,6 @@ static enum match match_of(const struct import *import, const struct import_rule
 static void apply_rule(struct import *import, const struct import_rule *rule)
 {
 	enum match best = MATCH_NONE;
-	char shown[QUOTE_SIZE];
 
 	for (const struct import_write *write = import->writes; write; write = write->next) {
 		enum match match = match_of(import, rule, write);
@@ -74,7 +73,7 @@ static void apply_rule(struct import *import, const struct import_rule *rule)
 	if (!best)
 		report_add(import->report, option,
 			   "leave out --protect to list the writes, and copy a method and path",
-			   "`%s` matches no %swrite operation", quote(shown, rule->named.text),
+			   "`%s` matches no %swrite operation", QUOTE(rule->named.text),
 			   import->options.tag_count + import->options.path_count ? "selected "
 										  : "");
 	for (struct import_write *write = import->writes; best && write; write = write->next) {
@@ -93,7 +92,6 @@ static void check_neighbours(struct import *import, const struct import_write *w
 {
 	for (struct import_write *other = import->writes; other; other = other->next) {
 		struct str path = other->route.pattern;
-		char shown[QUOTE_SIZE];
 		bool is_same;
 
 		if (other == write || other->error || other->method.at != write->method.at ||
@@ -111,7 +109,7 @@ static void check_neighbours(struct import *import, const struct import_write *w
 					     "content` if it has no ID",
 				   "the route %s %.*s would also catch requests to `%s`",
 				   write->method.at, STR_ARG(write->route.pattern),
-				   quote(shown, other->path->text));
+				   QUOTE(other->path->text));
 	}
 }
 
@@ -233,7 +231,6 @@ static void report_missing(struct field_search *search, const struct import_writ
 {
 	struct import *import = search->import;
 	struct buf *advice = &search->choices;
-	char shown[QUOTE_SIZE];
 
 	import->visits = 0;
 	for (int depth = 0; depth <= DEEPER_MAX && !search->deeper.len; depth++)
@@ -248,7 +245,7 @@ static void report_missing(struct field_search *search, const struct import_writ
 	if (search->is_complete && !advice->is_spoiled)
 		report_add(import->report, option, advice->at, "%s %.*s has no field `%s`",
 			   write->method.at, STR_ARG(write->route.pattern),
-			   quote(shown, search->part->name));
+			   QUOTE(search->part->name));
 	else
 		import_log(import, "warning", write,
 			   "cannot confirm the field `%.*s` from the document; a request without "
@@ -263,7 +260,6 @@ static void check_part(struct import *import, const struct import_write *write,
 {
 	const struct import_body body = import_body(import, write);
 	struct field_search search = {import, part, .is_complete = !body.has_conflict};
-	char shown[QUOTE_SIZE];
 	size_t parameter;
 
 	if (str_starts_with_nocase(part->name, STR("header:")) ||
@@ -273,7 +269,7 @@ static void check_part(struct import *import, const struct import_write *write,
 			 arena_printf(&import->files->mem, "{%.*s}", STR_ARG(part->name)))) {
 		report_add(import->report, option, "use the name in this path",
 			   "%s %.*s has no parameter `%s`", write->method.at,
-			   STR_ARG(write->route.pattern), quote(shown, part->name));
+			   STR_ARG(write->route.pattern), QUOTE(part->name));
 		return;
 	}
 	buf_init(&search.choices, (size_t)2 * CHOICES_MAX);

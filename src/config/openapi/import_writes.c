@@ -158,15 +158,13 @@ static bool is_selected(const struct import *import, const struct import_write *
 /* A misspelled filter would leave its writes without actions. */
 static int check_filter(const struct import *import, bool is_tag, const char *filter)
 {
-	char shown[QUOTE_SIZE];
-
 	for (const struct import_write *write = import->writes; write; write = write->next) {
 		if (is_tag ? has_tag(import, write, filter) : has_path(import, write, filter))
 			return 0;
 	}
 	report_add(import->report, (struct place){.source = is_tag ? "--tag" : "--path"},
 		   "check its spelling against the document", "`%s` matches no write operation",
-		   quote(shown, str_from(filter)));
+		   QUOTE(str_from(filter)));
 	return SETTINGS_WRONG;
 }
 

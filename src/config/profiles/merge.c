@@ -81,7 +81,7 @@ int profiles_apply(struct node *root, bool may_read_files, struct surroundings *
 
 static int read_built_in(struct merge *merge, const struct node *name, struct node **out_root)
 {
-	char shown[QUOTE_SIZE], fix[FIX_MAX];
+	char fix[FIX_MAX];
 	struct profile profile;
 	struct str source;
 
@@ -89,7 +89,7 @@ static int read_built_in(struct merge *merge, const struct node *name, struct no
 		profile_suggest(name->text, fix, sizeof(fix));
 		report_add(merge->report, name->place, fix,
 			   "unknown profile `%s` (the path of a file needs a dot or a slash)",
-			   quote(shown, name->text));
+			   QUOTE(name->text));
 		return SETTINGS_WRONG;
 	}
 	merge->built_in = profile;
@@ -102,7 +102,6 @@ static int read_built_in(struct merge *merge, const struct node *name, struct no
 static int read_own_file(const struct merge *merge, const struct node *name, struct node **out_root)
 {
 	struct str file = surroundings_path(merge->surroundings, name->text, merge->mem);
-	char shown[QUOTE_SIZE];
 	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = SETTINGS_FILE_MAX + 1};
 	int r = SETTINGS_WRONG;
 
@@ -120,7 +119,7 @@ static int read_own_file(const struct merge *merge, const struct node *name, str
 	} else if (r >= 0) {
 		report_add(merge->report, name->place,
 			   "name a file of at most 8 MiB, relative to the working directory",
-			   "the profile `%s` cannot be loaded", quote(shown, file));
+			   "the profile `%s` cannot be loaded", QUOTE(file));
 		r = SETTINGS_WRONG;
 	}
 	return r;
@@ -160,7 +159,6 @@ static void check_default_only(const struct merge *merge, const struct node *ups
 static void check_section(const struct merge *merge, const struct node *key)
 {
 	bool is_upstreams = str_equal(key->text, STR("upstreams"));
-	char shown[QUOTE_SIZE];
 
 	if (!is_upstreams && !str_equal(key->text, STR("actions"))) {
 		if (!is_setting(key->text.at) || !is_upstream_setting(key->text)) {
@@ -169,7 +167,7 @@ static void check_section(const struct merge *merge, const struct node *key)
 				merge->report, key->place,
 				"a profile contains upstreams.default, actions, reads and graphql; "
 				"put other settings in the configuration file",
-				"a profile cannot set `%s`", quote(shown, key->text));
+				"a profile cannot set `%s`", QUOTE(key->text));
 		}
 	} else if (key->value->kind != NODE_MAP) {
 		report_add(merge->report, key->value->place, "indent its settings below it",

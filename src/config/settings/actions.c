@@ -74,18 +74,16 @@ static int read_action(struct reading *reading, struct node *key,
 		       const struct action_draft *defaults)
 {
 	struct action_draft *draft = &reading->drafts[reading->draft_count];
-	char shown[QUOTE_SIZE];
 	int r;
 
 	if (!is_action_name(key->text)) {
 		report_add(reading->report, key->place,
 			   "use 1 to 64 letters, digits, `.`, `_` or `-`, starting with a letter "
 			   "and not all upper case",
-			   "invalid action name `%s`", quote(shown, key->text));
+			   "invalid action name `%s`", QUOTE(key->text));
 		return 0;
 	}
-	if (!read_is_mapping(reading, quote(shown, key->text), "route: POST /v1/tickets",
-			     key->value))
+	if (!read_is_mapping(reading, QUOTE(key->text), "route: POST /v1/tickets", key->value))
 		return 0;
 	*draft = *defaults;
 	draft->key = key;
@@ -109,12 +107,10 @@ static int read_action(struct reading *reading, struct node *key,
 static int read_pointer(struct reading *reading, const struct setting *setting, struct str *member,
 			const struct node *node)
 {
-	char shown[QUOTE_SIZE];
-
 	if (!value_is_pointer(node->text)) {
 		value_report(reading, setting, node->place,
 			     "put a slash before each name, as in /request_id or /meta/key",
-			     "is `%s`, which is not a JSON pointer", quote(shown, node->text));
+			     "is `%s`, which is not a JSON pointer", QUOTE(node->text));
 		return 0;
 	}
 	*member = arena_str(&reading->settings->mem, node->text);
@@ -136,7 +132,6 @@ static bool is_fine_header(struct reading *reading, const struct setting *settin
 			   const struct node *list, const struct node *item)
 {
 	struct value_refusal refusal = {"is a duplicate", "remove one of them"};
-	char shown[QUOTE_SIZE];
 
 	if (item->is_refused)
 		return false;
@@ -148,7 +143,7 @@ static bool is_fine_header(struct reading *reading, const struct setting *settin
 	if (value_header(item->text, &refusal) == 0 && !is_header_repeated(list, item))
 		return true;
 	value_report(reading, setting, item->place, refusal.mend, "lists `%s`, which %s",
-		     quote(shown, item->text), refusal.what);
+		     QUOTE(item->text), refusal.what);
 	return false;
 }
 
@@ -243,7 +238,7 @@ static int read_patterns(struct reading *reading, const struct setting *setting,
 	struct rule_values *values =
 		arena_zalloc(mem, sizeof(*values) + node->count * sizeof(*values->entries));
 	struct action_field read = {0};
-	char shown[QUOTE_SIZE], name[2 * QUOTE_SIZE];
+	char name[2 * QUOTE_SIZE];
 	struct setting entry = *setting;
 	int r = values ? 0 : fail(FAIL_MEMORY);
 
@@ -258,7 +253,7 @@ static int read_patterns(struct reading *reading, const struct setting *setting,
 
 		if (key->is_refused || value->is_refused || read_is_duplicate(reading, node, key))
 			continue;
-		snprintf(name, sizeof(name), "%s for `%s`", setting->name, quote(shown, key->text));
+		snprintf(name, sizeof(name), "%s for `%s`", setting->name, QUOTE(key->text));
 		read.pattern = NULL;
 		if (value->kind != NODE_SCALAR || yaml_is_null(value))
 			value_report(reading, &entry, value->place,
@@ -279,7 +274,7 @@ static int read_number(struct reading *reading, const struct setting *setting,
 {
 	struct json_number *number = arena_alloc(&reading->settings->mem, sizeof(*number));
 	struct str text = arena_str(&reading->settings->mem, node->text);
-	char shown[QUOTE_SIZE], mend[128];
+	char mend[128];
 	int r;
 
 	if (!number || !text.at)
@@ -289,7 +284,7 @@ static int read_number(struct reading *reading, const struct setting *setting,
 		snprintf(mend, sizeof(mend),
 			 "use a number without separators or a unit, such as %s", setting->example);
 		value_report(reading, setting, node->place, mend, "is `%s`, which is not a number",
-			     quote(shown, node->text));
+			     QUOTE(node->text));
 		return 0;
 	}
 	if (r == 0)
@@ -302,7 +297,6 @@ static int read_field(struct reading *reading, struct str name, struct node *map
 		      struct field_draft *draft)
 {
 	size_t before = reading_errors(reading);
-	char shown[QUOTE_SIZE];
 	int r;
 
 	draft->map = map;
@@ -313,8 +307,7 @@ static int read_field(struct reading *reading, struct str name, struct node *map
 	r = read_map(reading, "actions.*.fields.*", draft, map);
 	if (r == 0 && !node_key(map, STR("type")))
 		report_add(reading->report, map->place, "add type: string, or another type",
-			   "%s%s has no type", name.len ? "the field " : "items",
-			   quote(shown, name));
+			   "%s%s has no type", name.len ? "the field " : "items", QUOTE(name));
 	draft->is_wrong = reading_errors(reading) > before;
 	return r;
 }
@@ -322,17 +315,15 @@ static int read_field(struct reading *reading, struct str name, struct node *map
 static int read_named_field(struct reading *reading, const struct node *map, struct node *key,
 			    struct field_draft *drafts, size_t *count)
 {
-	char shown[QUOTE_SIZE];
-
 	if (key->is_refused || read_is_duplicate(reading, map, key))
 		return 0;
 	if (!value_is_member(key->text)) {
 		report_add(reading->report, key->place,
 			   "use 1 to 256 bytes without control characters",
-			   "invalid field name `%s`", quote(shown, key->text));
+			   "invalid field name `%s`", QUOTE(key->text));
 		return 0;
 	}
-	if (!read_is_mapping(reading, quote(shown, key->text), "type: string", key->value))
+	if (!read_is_mapping(reading, QUOTE(key->text), "type: string", key->value))
 		return 0;
 	return read_field(reading, key->text, key->value, &drafts[(*count)++]);
 }

@@ -24,7 +24,6 @@ int read_currency_digits(struct reading *reading, const struct setting *setting,
 		return fail(FAIL_MEMORY);
 	for (const struct node *key = map->first; key; key = key->next) {
 		struct str code = arena_str(mem, key->text);
-		char shown[QUOTE_SIZE];
 		uint64_t digits;
 
 		if (!code.at)
@@ -34,7 +33,7 @@ int read_currency_digits(struct reading *reading, const struct setting *setting,
 		if (!is_currency(code))
 			value_report(reading, setting, key->place,
 				     "use an upper-case ISO 4217 code, such as IDR",
-				     "contains the unknown currency `%s`", quote(shown, code));
+				     "contains the unknown currency `%s`", QUOTE(code));
 		else if (!str_to_u64(key->value->text, DIGITS_MAX, &digits))
 			value_report(reading, setting, key->value->place,
 				     "use an integer from 0 to 4",

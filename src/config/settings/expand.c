@@ -107,7 +107,6 @@ static bool abandons_directory(const struct node *data)
 void check_data_directory(struct reading *reading)
 {
 	const struct node *data = node_at(reading->root, "data");
-	char shown[QUOTE_SIZE];
 
 	if (!data || data->is_refused || data->place.line == 0)
 		return;
@@ -117,11 +116,11 @@ void check_data_directory(struct reading *reading)
 			   "using it",
 			   "data uses a variable, but a directory literally named `%s` exists and "
 			   "may contain idempotency keys",
-			   quote(shown, data->unexpanded));
+			   QUOTE(data->unexpanded));
 	if (str_starts_with(data->text, STR("~")) ||
 	    (!data->unexpanded.at && str_starts_with(data->text, STR("$"))))
 		report_add(reading->report, data->place,
 			   "write a variable as in ${HOME} and move any existing data there, or "
 			   "start the path with ./ to keep the literal name",
-			   "data is `%s`, which is not expanded", quote(shown, data->text));
+			   "data is `%s`, which is not expanded", QUOTE(data->text));
 }

@@ -557,7 +557,7 @@ static void report_unknown(struct reading *reading, const char *section, const s
 {
 	struct str near = guess_here(section, key->text);
 	const char *far = guess_elsewhere(key->text);
-	char mend[256], shown[QUOTE_SIZE];
+	char mend[256];
 
 	if (key->text.len && str_span(key->text, "0123456789") == key->text.len &&
 	    !key->value->text.len)
@@ -574,20 +574,19 @@ static void report_unknown(struct reading *reading, const char *section, const s
 	else
 		snprintf(mend, sizeof(mend),
 			 "remove it; `counterfoil config example` shows every setting");
-	report_add(reading->report, key->place, mend, "unknown setting `%s`%s%s",
-		   quote(shown, key->text), section[0] ? " in " : "",
+	report_add(reading->report, key->place, mend, "unknown setting `%s`%s%s", QUOTE(key->text),
+		   section[0] ? " in " : "",
 		   reading->conditions ? reading->conditions : section_words(section));
 }
 
 bool read_is_duplicate(struct reading *reading, const struct node *map, const struct node *key)
 {
 	const struct node *first = node_key(map, key->text);
-	char shown[QUOTE_SIZE];
 
 	if (first == key)
 		return false;
 	report_add(reading->report, key->place, "remove one of them",
-		   "duplicate key `%s` (first used on line %zu)", quote(shown, key->text),
+		   "duplicate key `%s` (first used on line %zu)", QUOTE(key->text),
 		   first->place.line);
 	return true;
 }
@@ -648,16 +647,14 @@ static struct settings_upstream *place_for(struct settings *settings, const stru
 static int read_upstream(struct reading *reading, const struct node *map, struct node *key)
 {
 	struct settings_upstream *upstream;
-	char shown[QUOTE_SIZE];
 	int r;
 
 	if (!is_upstream_name(key->text)) {
 		report_add(reading->report, key->place, "use 1 to 64 letters, digits, `-` or `_`",
-			   "invalid upstream name `%s`", quote(shown, key->text));
+			   "invalid upstream name `%s`", QUOTE(key->text));
 		return 0;
 	}
-	if (!read_is_mapping(reading, quote(shown, key->text), "url: http://127.0.0.1:9000",
-			     key->value))
+	if (!read_is_mapping(reading, QUOTE(key->text), "url: http://127.0.0.1:9000", key->value))
 		return 0;
 	upstream = place_for(reading->settings, map, key);
 	upstream->name = arena_str(&reading->settings->mem, key->text);

@@ -36,14 +36,13 @@ static int add_former_host(struct settings *settings, struct settings_upstream *
 {
 	const struct host hosts[] = {host_of_url(&upstream->url),
 				     host_of_url(&upstream->moved_from)};
-	char text[HOST_TEXT_SIZE];
 	struct str *texts;
 
 	if (host_equal(&hosts[0], &hosts[1]))
 		return 0;
 	texts = arena_alloc(&settings->mem, 2 * sizeof(*texts));
 	for (size_t n = 0; texts && n < 2; n++)
-		texts[n] = arena_str(&settings->mem, str_from(host_write(&hosts[n], 0, text)));
+		texts[n] = arena_str(&settings->mem, str_from(FORMAT_HOST(&hosts[n], 0)));
 	if (!texts || !texts[0].at || !texts[1].at)
 		return FAIL_MEMORY;
 	upstream->hosts = (struct text_list){texts, 2};

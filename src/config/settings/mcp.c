@@ -81,7 +81,6 @@ int read_environment(struct reading *reading, const struct setting *setting,
 		     struct settings_environment *member, const struct node *map)
 {
 	struct arena *mem = &reading->settings->mem;
-	char shown[QUOTE_SIZE];
 
 	member->variables = arena_alloc(mem, (map->count + 1) * sizeof(*member->variables));
 	if (!member->variables)
@@ -97,7 +96,7 @@ int read_environment(struct reading *reading, const struct setting *setting,
 		    !(secret ? secret_name_is_fine(secret->text) : is_string(key->value)))
 			value_report(reading, setting, key->place,
 				     "write NAME: value or NAME: {secret: secret_name}",
-				     "has an invalid entry `%s`", quote(shown, key->text));
+				     "has an invalid entry `%s`", QUOTE(key->text));
 		variable->name = arena_str(mem, key->text);
 		variable->value = arena_str(mem, secret ? STR("") : key->value->text);
 		variable->secret = arena_str(mem, secret ? secret->text : STR(""));
@@ -112,7 +111,6 @@ static const struct settings_upstream *need_upstream(struct reading *reading, st
 						     struct place place)
 {
 	const struct settings *settings = reading->settings;
-	char shown[QUOTE_SIZE];
 
 	for (size_t i = 0; i < settings->upstream_count; i++) {
 		if (str_equal(settings->upstreams[i].name, name))
@@ -121,7 +119,7 @@ static const struct settings_upstream *need_upstream(struct reading *reading, st
 	if (!node_key(node_at(reading->root, "upstreams"), name))
 		report_add(reading->report, place,
 			   "declare it under upstreams, or use an existing name",
-			   "unknown upstream `%s`", quote(shown, name));
+			   "unknown upstream `%s`", QUOTE(name));
 	return NULL;
 }
 
@@ -130,7 +128,7 @@ static void check_profile(struct reading *reading, const struct settings_mcp_ser
 {
 	struct str name = str_cut(server->profile, str_find(server->profile, '='));
 	struct str host = str_from_index(server->profile, name.len + 1);
-	char shown[QUOTE_SIZE], fix[PROFILE_SUGGESTION_SIZE];
+	char fix[PROFILE_SUGGESTION_SIZE];
 	struct profile profile;
 
 	profile_suggest(name, fix, sizeof(fix));
@@ -140,12 +138,12 @@ static void check_profile(struct reading *reading, const struct settings_mcp_ser
 			   "profile applies only to a wrapped server, and %s has %s",
 			   server->name.at, server->command.count ? "command" : "upstream");
 	else if (!profile_find(name, &profile))
-		report_add(reading->report, place, fix, "unknown profile `%s`", quote(shown, name));
+		report_add(reading->report, place, fix, "unknown profile `%s`", QUOTE(name));
 	else if (host.len ? !host_read_origin(host, &(struct host){0})
 			  : !profile_host(&profile).len)
 		report_add(reading->report, place,
 			   "write NAME=HOST or NAME=HOST:PORT, without a path",
-			   "the profile %s needs a valid host", quote(shown, name));
+			   "the profile %s needs a valid host", QUOTE(name));
 }
 
 static void check_server(struct reading *reading, struct settings_mcp_server *server,
@@ -189,7 +187,6 @@ static int read_server(struct reading *reading, struct node *key)
 {
 	struct settings *settings = reading->settings;
 	struct settings_mcp_server *server = &settings->mcp.servers[settings->mcp.server_count++];
-	char shown[QUOTE_SIZE];
 	int r;
 
 	server->name = arena_str(&settings->mem, key->text);
@@ -199,7 +196,7 @@ static int read_server(struct reading *reading, struct node *key)
 	if (!settings_is_server_name(key->text)) {
 		report_add(reading->report, key->place,
 			   "use 1 to 64 letters, digits, `.`, `-` or `_`, with no leading `.`",
-			   "invalid server name `%s`", quote(shown, key->text));
+			   "invalid server name `%s`", QUOTE(key->text));
 		return 0;
 	}
 	if ((is_string(key->value) && !key->value->text.len) ||
@@ -341,7 +338,6 @@ int check_mcp(struct reading *reading)
 {
 	int r = find_collisions(reading->settings);
 	const struct settings *settings = reading->settings;
-	char shown[QUOTE_SIZE];
 
 	for (size_t i = 0; i < settings->mcp.request.count; i++)
 		check_request_upstream(reading, settings->mcp.request.texts[i]);
@@ -351,7 +347,7 @@ int check_mcp(struct reading *reading)
 				   "use a scheme and host without a path, such as "
 				   "https://app.example.com",
 				   "mcp.origins lists `%s`, which is not an origin",
-				   quote(shown, settings->mcp.origins.texts[i]));
+				   QUOTE(settings->mcp.origins.texts[i]));
 	}
 	for (size_t i = 0; reading_uses_mcp(reading) && i < settings->action_count; i++) {
 		const struct action *action = &settings->actions[i];

@@ -155,10 +155,8 @@ typedef bool number_reader(struct str text, int64_t *out_number);
 static void report_not_a(struct reading *reading, const struct setting *setting,
 			 const struct node *node, const char *mend)
 {
-	char shown[QUOTE_SIZE];
-
 	value_report(reading, setting, node->place, mend, "is `%s`, which is not %s",
-		     quote(shown, node->text), setting_type(setting));
+		     QUOTE(node->text), setting_type(setting));
 }
 
 /* The two ends of "1s to 10m", in the setting's own unit. */
@@ -177,7 +175,7 @@ static bool read_number(struct reading *reading, const struct setting *setting,
 			const struct node *node, number_reader *read, const char *mend,
 			int64_t *out)
 {
-	char range_mend[MEND_MAX], shown[QUOTE_SIZE];
+	char range_mend[MEND_MAX];
 	int64_t number, min, max;
 
 	if (!read(node->text, &number)) {
@@ -188,7 +186,7 @@ static bool read_number(struct reading *reading, const struct setting *setting,
 	if (number < min || number > max) {
 		snprintf(range_mend, sizeof(range_mend), "use %s", setting->range);
 		value_report(reading, setting, node->place, range_mend,
-			     "is %s, which is out of range", quote(shown, node->text));
+			     "is %s, which is out of range", QUOTE(node->text));
 		return false;
 	}
 	*out = number;
@@ -286,7 +284,7 @@ static void read_choice(struct reading *reading, const struct setting *setting, 
 			const struct node *node)
 {
 	struct str words = str_from(setting->range), word;
-	char mend[MEND_MAX], shown[QUOTE_SIZE];
+	char mend[MEND_MAX];
 
 	for (int i = 0; next_word(&words, &word); i++) {
 		if (str_equal(node->text, word)) {
@@ -296,7 +294,7 @@ static void read_choice(struct reading *reading, const struct setting *setting, 
 	}
 	list_choices(setting, mend);
 	value_report(reading, setting, node->place, mend, "is `%s`, which is not an allowed value",
-		     quote(shown, node->text));
+		     QUOTE(node->text));
 }
 
 /* Text without control characters, in the settings' own memory. */
@@ -471,10 +469,8 @@ bool read_is_repeated(const struct node *list, const struct node *item)
 static void report_item(struct reading *reading, const struct setting *setting,
 			const struct node *item, const struct value_refusal *refusal)
 {
-	char shown[QUOTE_SIZE];
-
 	value_report(reading, setting, item->place, refusal->mend, "lists `%s`, which %s",
-		     quote(shown, item->text), refusal->what);
+		     QUOTE(item->text), refusal->what);
 }
 
 static const struct value_refusal repeated = {"is a duplicate", "remove one of them"};

@@ -11,8 +11,6 @@ enum { MEND_MAX = 256 };
 /* $shop may be a parameter or an API's own literal. Names such as $member-match are literals. */
 static void warn_of_dollars(struct reading *reading, const struct node *node, struct str path)
 {
-	char shown[QUOTE_SIZE];
-
 	while (str_find(path, '$') < path.len) {
 		struct str name;
 
@@ -22,7 +20,7 @@ static void warn_of_dollars(struct reading *reading, const struct node *node, st
 		    !str_starts_with(str_from_index(path, name.len), STR("-")))
 			reading_warn(reading, node->place,
 				     "if it is a parameter, write it as {name}",
-				     "the route matches `$%s` only literally", quote(shown, name));
+				     "the route matches `$%s` only literally", QUOTE(name));
 	}
 }
 
@@ -54,20 +52,19 @@ int read_route(struct reading *reading, const struct setting *setting, const str
 	size_t space = str_find(node->text, ' ');
 	struct str method = str_of(node->text.at, space);
 	struct value_refusal refusal;
-	char shown[QUOTE_SIZE];
 	int r;
 
 	if (space == node->text.len) {
 		value_report(reading, setting, node->place, "use a route such as POST /v1/payments",
 			     "has `%s`, which is not a method followed by a path",
-			     quote(shown, node->text));
+			     QUOTE(node->text));
 		return 0;
 	}
 	if (value_method(method, &refusal) != 0 &&
 	    !(str_equal(method, STR("GET")) &&
 	      strcmp(setting->name, UPSTREAM_PREFIX "creates") == 0)) {
 		value_report(reading, setting, node->place, refusal.mend, "has `%s`, which %s",
-			     quote(shown, method), refusal.what);
+			     QUOTE(method), refusal.what);
 		return 0;
 	}
 	r = read_path(reading, setting, node, str_trim(str_from_index(node->text, space)),

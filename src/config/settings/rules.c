@@ -30,10 +30,8 @@ static int keep(struct reading *reading, struct str text, struct str *member)
 static int refuse(struct reading *reading, const struct setting *setting, const struct node *node,
 		  const char *what, const char *mend)
 {
-	char shown[QUOTE_SIZE];
-
-	value_report(reading, setting, node->place, mend, "has `%s`, which %s",
-		     quote(shown, node->text), what);
+	value_report(reading, setting, node->place, mend, "has `%s`, which %s", QUOTE(node->text),
+		     what);
 	return 0;
 }
 

@@ -33,11 +33,9 @@ struct harm harm_find(const struct node *root)
 
 static void note(struct harm *harm, const struct node *node, const char *what, struct str name)
 {
-	char shown[QUOTE_SIZE];
-
 	if (harm->what[0])
 		return;
-	snprintf(harm->what, sizeof(harm->what), "it %s `%s`", what, quote(shown, name));
+	snprintf(harm->what, sizeof(harm->what), "it %s `%s`", what, QUOTE(name));
 	harm->place = node->place;
 }
 

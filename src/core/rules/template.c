@@ -367,14 +367,13 @@ int template_set_key(struct str key, struct arena *mem, struct str *text)
 
 static void finish_name(struct buf *out, struct str name, const struct operation_id *id)
 {
-	char operation[OPERATION_ID_TEXT + 1], key[DOWNSTREAM_KEY_TEXT + 1];
+	char key[DOWNSTREAM_KEY_TEXT + 1];
 
 	if (str_equal(name, STR(TEMPLATE_DOWNSTREAM_KEY))) {
 		downstream_key_write(id, key);
 		(void)buf_append_str(out, str_from(key));
 	} else if (str_equal(name, STR(TEMPLATE_OPERATION))) {
-		operation_id_write(id, operation);
-		(void)buf_append_str(out, str_from(operation));
+		(void)buf_append_str(out, str_from(FORMAT_ID(id)));
 	} else {
 		(void)buf_append_byte(out, '{');
 		(void)buf_append_str(out, name);

@@ -216,13 +216,11 @@ static void put_scenario(const struct drill_scenario_result *scenario, bool has_
 void report_html(const struct drill_report *report, struct buf *out)
 {
 	struct report_counts counts = report_count(report);
-	char began[25];
 
-	time_format(report->began_ms, began);
 	buf_append_str(out, str_from(head));
 	buf_append_str(out, STR("<h1>Drill</h1>\n<p class=\"soft\">counterfoil "));
 	report_escape(out, report->program_version);
-	buf_printf(out, " · %s</p>\n<p class=\"sum\">", began);
+	buf_printf(out, " · %s</p>\n<p class=\"sum\">", FORMAT_TIME(report->began_ms));
 	for (int verdict = 0; verdict < DRILL_VERDICTS; verdict++) {
 		buf_printf(out, "<span><b>%zu</b> ", counts.of[verdict]);
 		put_verdict((enum drill_verdict)verdict, out);

@@ -91,12 +91,11 @@ static int walk(struct scenario_reading *reading, struct node *map, struct str s
 	}
 	for (const struct node *key = map->first; r == 0 && key; key = key->next) {
 		const struct node *first = node_key(map, key->text);
-		char shown[QUOTE_SIZE];
 
 		if (first != key)
 			report_add(reading->report, key->place, "keep one of the two",
-				   "duplicate key `%s`; first set on line %zu",
-				   quote(shown, key->text), first->place.line);
+				   "duplicate key `%s`; first set on line %zu", QUOTE(key->text),
+				   first->place.line);
 		else if (!key->is_refused && !key->value->is_refused)
 			r = read_key(reading, map, key, section);
 	}
@@ -171,14 +170,14 @@ static void report_unknown(struct scenario_reading *reading, const struct node *
 			   struct str section)
 {
 	struct str near = nearest(section, key->text);
-	char mend[SCENARIO_MEND_MAX], shown[QUOTE_SIZE];
+	char mend[SCENARIO_MEND_MAX];
 
 	if (near.len)
 		snprintf(mend, sizeof(mend), "did you mean %.*s?", STR_ARG(near));
 	else
 		snprintf(mend, sizeof(mend), "remove it; see examples/drill/README.md");
-	report_add(reading->report, key->place, mend, "unknown key `%s`%s%.*s",
-		   quote(shown, key->text), section.len ? " in " : "", STR_ARG(section));
+	report_add(reading->report, key->place, mend, "unknown key `%s`%s%.*s", QUOTE(key->text),
+		   section.len ? " in " : "", STR_ARG(section));
 }
 
 static bool is_free_text(const struct scenario_key *row)
@@ -218,7 +217,6 @@ static int read_key(struct scenario_reading *reading, const struct node *map,
 						     STR_ARG(key->text))
 				      : key->text;
 	const struct scenario_key *row;
-	char shown[QUOTE_SIZE];
 
 	if (!name.at)
 		return fail(FAIL_MEMORY);
@@ -232,7 +230,7 @@ static int read_key(struct scenario_reading *reading, const struct node *map,
 	if (key->value->kind == NODE_MAP)
 		return walk(reading, key->value, name);
 	report_add(reading->report, key->value->place, "write its keys below it, indented",
-		   "%s must be a mapping", quote(shown, name));
+		   "%s must be a mapping", QUOTE(name));
 	return 0;
 }
 

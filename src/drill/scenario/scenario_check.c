@@ -30,13 +30,12 @@ static void check_names(struct scenario_reading *reading, const char *path, stru
 			bool knows_id)
 {
 	struct str unknown = names_unknown(text, knows_id);
-	char shown[QUOTE_SIZE];
 
 	if (unknown.len)
 		report_add(reading->report, place_of(reading, path),
 			   knows_id ? "use {marker}, {run}, {case}, {key} or {id}"
 				    : "use {marker}, {run}, {case} or {key}",
-			   "%s has an unknown placeholder {%s}", path, quote(shown, unknown));
+			   "%s has an unknown placeholder {%s}", path, QUOTE(unknown));
 }
 
 static void check_effects(struct scenario_reading *reading, const char *name,
@@ -76,13 +75,11 @@ static void check_changes(struct scenario_reading *reading)
 		return;
 	}
 	for (size_t i = 0; i < scenario->change.count; i++) {
-		char shown[QUOTE_SIZE];
-
 		if (!json_at(body, scenario->change.items[i].name))
 			report_add(reading->report, place_of(reading, "change"),
 				   "name a field of write.body",
 				   "change has %s, which is not in the body",
-				   quote(shown, scenario->change.items[i].name));
+				   QUOTE(scenario->change.items[i].name));
 	}
 }
 

@@ -455,11 +455,8 @@ void background_forget_wish(struct background *background)
 void background_line(struct log_line *line, const struct background *background, const char *event,
 		     const struct store_operation *operation)
 {
-	char id[OPERATION_ID_TEXT + 1];
-
-	operation_id_write(&operation->id, id);
 	log_begin(line, background->gate->log, LOG_INFO, event);
-	log_text(line, "operation", id);
+	log_text(line, "operation", FORMAT_ID(&operation->id));
 	if (operation->action.len)
 		log_str(line, "action", operation->action);
 	log_str(line, "account", account_shown(operation->account));
@@ -468,14 +465,12 @@ void background_line(struct log_line *line, const struct background *background,
 void background_warn(struct background *background, const struct store_operation *operation,
 		     const char *what)
 {
-	char id[OPERATION_ID_TEXT + 1];
 	struct log_line line;
 
 	if (background->warnings++ >= BACKGROUND_WARNINGS_MAX)
 		return;
-	operation_id_write(&operation->id, id);
 	log_begin(&line, background->gate->log, LOG_WARNING, "operation-waits");
-	log_text(&line, "operation", id);
+	log_text(&line, "operation", FORMAT_ID(&operation->id));
 	if (operation->action.len)
 		log_str(&line, "action", operation->action);
 	log_str(&line, "upstream", upstream_plain_name(operation->upstream));

@@ -43,12 +43,10 @@ void lapser_look(struct lapser *lapser)
 
 static void tell(struct background *background, const struct operation_id *id)
 {
-	char text[OPERATION_ID_TEXT + 1];
 	struct log_line line;
 
-	operation_id_write(id, text);
 	log_begin(&line, background->gate->log, LOG_INFO, "approval-expired");
-	log_text(&line, "operation", text);
+	log_text(&line, "operation", FORMAT_ID(id));
 	log_end(&line);
 	waiting_call(&background->gate->waiting, id);
 }

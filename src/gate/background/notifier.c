@@ -216,15 +216,13 @@ static void record(struct envelope *envelope, bool is_unsent)
 static void log_delivery(const struct envelope *envelope, const char *event, const char *why)
 {
 	const struct store_notice *notice = envelope->notices;
-	char id[OPERATION_ID_TEXT + 1];
 	struct log_line line;
 
-	operation_id_write(&notice->id, id);
 	log_begin(&line, envelope->notifier->background->gate->log, why ? LOG_WARNING : LOG_INFO,
 		  event);
 	if (notice->event != NOTICE_RESTORE_HOLD && notice->event != NOTICE_CAP_REACHED &&
 	    !envelope->unstored)
-		log_text(&line, "operation", id);
+		log_text(&line, "operation", FORMAT_ID(&notice->id));
 	log_text(&line, "what", notify_event_name(notice->event));
 	if (envelope->count > 1)
 		log_int(&line, "count", (int64_t)envelope->count);

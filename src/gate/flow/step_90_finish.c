@@ -134,14 +134,11 @@ static void count(struct request *request)
 
 static void log_operation(struct log_line *line, const struct request *request)
 {
-	char id[OPERATION_ID_TEXT + 1];
-
 	if (request->result.outcome)
 		log_text(line, "outcome", outcome_name(request->result.outcome));
 	if (!request->result.has_operation)
 		return;
-	operation_id_write(&request->result.id, id);
-	log_text(line, "operation", id);
+	log_text(line, "operation", FORMAT_ID(&request->result.id));
 	log_text(line, "state", operation_state_name(request->result.state));
 }
 

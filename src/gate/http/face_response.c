@@ -139,16 +139,13 @@ static bool needs_error_field(const struct request *request)
 /* The lines of the 202. */
 static void report_lines(const struct request *request, struct buf *out)
 {
-	char id[OPERATION_ID_TEXT + 1];
-
-	operation_id_write(&request->result.id, id);
 	buf_printf(out,
 		   "Content-Type: application/json\r\n"
 		   "Cache-Control: no-store\r\n"
 		   "Link: </.counterfoil/help>; rel=\"describedby\"\r\n"
 		   "Location: /.counterfoil/operations/%s\r\n"
 		   "Retry-After: %d\r\n",
-		   id, request->result.problem.after_s);
+		   FORMAT_ID(&request->result.id), request->result.problem.after_s);
 	operation_headers(request, out);
 	cors_permit(request->worker->gate, http_of(request), out);
 }

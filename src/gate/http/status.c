@@ -115,7 +115,6 @@ static void answer_response(struct status_query *inquiry)
 		.upstream = upstream ? (size_t)(upstream - settings->upstreams) : SIZE_MAX};
 	const struct interception *run = interception_of(exchange_of(inquiry));
 	struct str lines = operation->answer.headers, body = operation->answer.body;
-	char id[OPERATION_ID_TEXT + 1];
 	[[gnu::cleanup(buf_fini)]] struct buf headers = {.max = STATUS_HEAD_MAX};
 
 	if (!operation->answer.status ||
@@ -140,9 +139,8 @@ static void answer_response(struct status_query *inquiry)
 	stored_encoding_adapt(&exchange_of(inquiry)->request, settings->limits.max_response,
 			      inquiry->mem, &lines, &body);
 	unmarking_whole(&origin, inquiry->mem, &lines, &body);
-	operation_id_write(&operation->id, id);
 	links_rewrite(exchange_of(inquiry), settings, upstream, lines, &headers);
-	http_write_field(&headers, STR("Operation-Id"), str_from(id));
+	http_write_field(&headers, STR("Operation-Id"), str_from(FORMAT_ID(&operation->id)));
 	http_write_field(&headers, STR("Operation-State"),
 			 str_from(operation_state_name(operation->state)));
 	buf_append_str(&headers, STR("Idempotent-Replayed: true\r\n"));

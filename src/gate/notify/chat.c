@@ -149,7 +149,6 @@ static void append_operation(struct chat *chat, struct str summary)
 {
 	const struct store_command *found = chat->message->found;
 	struct str agent = found->find.attempt_count ? found->find.attempts[0].agent : STR("");
-	char id[OPERATION_ID_TEXT + 1];
 
 	chat->action = operation_action(chat->message->settings, &found->operation);
 	buf_printf(&chat->details, chat->message->count > 1 ? "The first: " : "Request: ");
@@ -162,9 +161,8 @@ static void append_operation(struct chat *chat, struct str summary)
 		buf_append_str(&chat->details, STR("\nAgent: "));
 		append_client_text(chat, agent, TEXT_RAW, NAME_MAX_BYTES);
 	}
-	operation_id_write(&found->operation.id, id);
 	if (chat->message->count == 1)
-		buf_printf(&chat->details, "\nOperation: %s", id);
+		buf_printf(&chat->details, "\nOperation: %s", FORMAT_ID(&found->operation.id));
 }
 
 static void append_expiry(struct chat *chat, int64_t left_ms)

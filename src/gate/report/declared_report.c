@@ -102,17 +102,15 @@ static void report_after_unknown(const struct request *request, struct report_it
 				 struct run_report *report)
 {
 	const struct request_result *result = &request->result;
-	char id[OPERATION_ID_TEXT + 1];
 
 	if (!request_owns_write(request) || request->decided.is_counted_beneath ||
 	    result->outcome == OUTCOME_NOT_SENT || result->state == STATE_FAILED ||
 	    result->state == STATE_CANCELLED ||
 	    operation_id_equal(&request->decided.follows, &(struct operation_id){0}))
 		return;
-	operation_id_write(&request->decided.follows, id);
 	item.kind = REPORT_FOLLOWS_UNKNOWN;
-	report_set_note(&item,
-			arena_printf(request->mem, "Check the upstream for that write, %s", id));
+	report_set_note(&item, arena_printf(request->mem, "Check the upstream for that write, %s",
+					    FORMAT_ID(&request->decided.follows)));
 	run_report_add(report, &item);
 }
 

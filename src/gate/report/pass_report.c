@@ -21,14 +21,13 @@ void pass_report_begin(struct pass_report *report)
 	const struct exchange *exchange = report->exchange;
 	const struct interception *interception = interception_of(exchange);
 	const struct http_request *http = &exchange->request;
-	char host[HOST_TEXT_SIZE];
 	struct report_item item;
 	struct hasher hasher;
 
 	if (!interception || !report->is_write)
 		return;
 	hasher = hasher_of(interception->key);
-	hasher_add_part(&hasher, str_from(host_write(&interception->destination.host, 0, host)));
+	hasher_add_part(&hasher, str_from(FORMAT_HOST(&interception->destination.host, 0)));
 	hasher_add_part(&hasher, policy_upstream(report->policy)->url.text);
 	hasher_add_part(&hasher, http->method);
 	hasher_add_part(&hasher, exchange->full_target);

@@ -42,9 +42,6 @@ bool remote_report_is_final(enum report_kind kind)
 
 static void advise(const struct report_item *line, struct buf *out)
 {
-	char id[OPERATION_ID_TEXT + 1];
-
-	operation_id_write(&line->id, id);
 	if ((line->kind == REPORT_REJECTED || line->kind == REPORT_UNKNOWN ||
 	     line->kind >= REPORT_REPLAYED) &&
 	    report_note(line).len)
@@ -53,7 +50,7 @@ static void advise(const struct report_item *line, struct buf *out)
 		buf_append_str(out, str_from(kinds[line->kind].advice));
 	if (!operation_id_equal(&line->id, &(struct operation_id){0}))
 		buf_printf(out, "%sOn the gateway, see `counterfoil op show %s`",
-			   out->len ? ". " : "", id);
+			   out->len ? ". " : "", FORMAT_ID(&line->id));
 	report_advise_cancel(line, NULL, out);
 	report_advise_free_key(line, NULL, out);
 	if (!out->len)

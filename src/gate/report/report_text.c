@@ -284,9 +284,7 @@ static void advise(const struct report_item *line, struct str run, const char *d
 {
 	enum next_step step = kinds[line->kind].step;
 	const char *advice = kinds[line->kind].advice;
-	char id[OPERATION_ID_TEXT + 1];
 
-	operation_id_write(&line->id, id);
 	if (line->kind == REPORT_DIRECT_NO_PROXY &&
 	    (str_starts_with(str_from(line->place.host), STR("127.")) ||
 	     str_starts_with(str_from(line->place.host), STR("localhost")) ||
@@ -306,7 +304,7 @@ static void advise(const struct report_item *line, struct str run, const char *d
 	if (step != NEXT_COMMAND && line->count > 1)
 		buf_printf(out, " `counterfoil op list --run %.*s", STR_ARG(run));
 	else if (step != NEXT_COMMAND)
-		buf_printf(out, " `counterfoil op show %s%s", id,
+		buf_printf(out, " `counterfoil op show %s%s", FORMAT_ID(&line->id),
 			   step == NEXT_RESPONSE ? " --response" : "");
 	report_end_command(data, out);
 }
@@ -323,27 +321,23 @@ void report_write_note(const struct report_item *line, struct buf *out)
 static void advise_by_note(const struct report_item *line, const char *data, struct buf *out)
 {
 	struct str note = report_note(line);
-	char id[OPERATION_ID_TEXT + 1];
 
 	report_write_note(line, out);
 	if (operation_id_equal(&line->id, &(struct operation_id){0}))
 		return;
-	operation_id_write(&line->id, id);
-	buf_printf(out, "%sSee `counterfoil op show %s", note.len ? ". " : "", id);
+	buf_printf(out, "%sSee `counterfoil op show %s", note.len ? ". " : "",
+		   FORMAT_ID(&line->id));
 	report_end_command(data, out);
 }
 
 void report_advise_free_key(const struct report_item *line, const char *data, struct buf *out)
 {
-	char id[OPERATION_ID_TEXT + 1];
-
 	if (line->kind == REPORT_REPLAYED
 		    ? !report_note(line).len
 		    : line->kind < REPORT_UNDONE || line->kind > REPORT_DELETED)
 		return;
-	operation_id_write(&line->id, id);
 	buf_printf(out, ". If %s must run again, use `counterfoil op repeat %s --free-key",
-		   line->count > 1 ? "the last of them" : "it", id);
+		   line->count > 1 ? "the last of them" : "it", FORMAT_ID(&line->id));
 	report_end_command(data, out);
 }
 

@@ -28,12 +28,10 @@ void report_write_sending(const struct report_item *line, struct buf *out)
 
 void report_advise_cancel(const struct report_item *line, const char *data, struct buf *out)
 {
-	char id[OPERATION_ID_TEXT + 1];
-
 	if (line->kind != REPORT_FINISHING || line->detail != DETAIL_WILL_SEND)
 		return;
-	operation_id_write(&line->id, id);
-	buf_printf(out, ". To stop it, use `counterfoil op cancel %s --why TEXT", id);
+	buf_printf(out, ". To stop it, use `counterfoil op cancel %s --why TEXT",
+		   FORMAT_ID(&line->id));
 	report_end_command(data, out);
 }
 

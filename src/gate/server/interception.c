@@ -208,14 +208,13 @@ static bool spell_host(struct exchange *exchange, const struct settings_upstream
 {
 	struct interception *interception =
 		list_entry(exchange->adoption, struct interception, adoption);
-	char text[HOST_TEXT_SIZE];
 	struct host unused;
 
 	interception->spelled = upstream_spell_host(upstream, &interception->destination.host);
 	if (!exchange->request.host.len || !host_synonym(&interception->spelled, 0, &unused))
 		return true;
 	exchange->request.spelled_host =
-		arena_str(&exchange->mem, str_from(host_write(&interception->spelled, 0, text)));
+		arena_str(&exchange->mem, str_from(FORMAT_HOST(&interception->spelled, 0)));
 	return exchange->request.spelled_host.at != NULL;
 }
 

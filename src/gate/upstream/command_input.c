@@ -148,15 +148,14 @@ struct str command_input(const struct ask *ask)
 	const struct policy *policy = ask->policy;
 	const struct store_operation *operation = ask->operation;
 	struct str path = str_cut(ask->request.target, str_find(ask->request.target, '?'));
-	char id[OPERATION_ID_TEXT + 1], key[DOWNSTREAM_KEY_TEXT + 1];
+	char key[DOWNSTREAM_KEY_TEXT + 1];
 	struct json_writer json;
 	struct buf out;
 
 	buf_init(&out, ask->mem->ceiling);
 	json_writer_init(&json, &out);
-	operation_id_write(&operation->id, id);
 	json_open_object(&json);
-	json_pair(&json, "operation", str_from(id));
+	json_pair(&json, "operation", str_from(FORMAT_ID(&operation->id)));
 	json_pair(&json, "method", ask->request.method);
 	json_pair(&json, "path", path);
 	if (!write_fields(&json, ask, path))

@@ -174,7 +174,7 @@ void searched_values_check_pattern(struct gate *gate, const struct sent_write *w
 {
 	const struct action *action = write->policy->action;
 	const struct searched_value *value;
-	char id[OPERATION_ID_TEXT + 1], why[WHY_SIZE];
+	char why[WHY_SIZE];
 	struct log_line line;
 	struct arena scratch;
 
@@ -182,9 +182,8 @@ void searched_values_check_pattern(struct gate *gate, const struct sent_write *w
 	value = find_untested(write, &scratch);
 	if (value && gate_note_warning(gate->warned_actions, GATE_WARNED_ACTIONS_MAX,
 				       hash_to_int(action->name) | 1) >= 0) {
-		operation_id_write(&write->id, id);
 		log_begin(&line, gate->log, LOG_WARNING, "searched_value_untested");
-		log_text(&line, "operation", id);
+		log_text(&line, "operation", FORMAT_ID(&write->id));
 		log_str(&line, "action", action->name);
 		log_str(&line, "field", value->name);
 		snprintf(
@@ -235,7 +234,7 @@ void searched_values_check_response(const struct action *action, const struct st
 {
 	const struct rule_inquiry *probe = &action->probe;
 	struct str body = settlement->move.answer.body;
-	char id[OPERATION_ID_TEXT + 1], why[WHY_SIZE];
+	char why[WHY_SIZE];
 	struct log_line line;
 	size_t work = 0;
 
@@ -249,9 +248,8 @@ void searched_values_check_response(const struct action *action, const struct st
 		    (probe->values && !matches(probe->values, name, parts[i], &work)) ||
 		    !shows_other(action, part, parts[i], body))
 			continue;
-		operation_id_write(&settlement->operation.id, id);
 		log_begin(&line, log, LOG_WARNING, "searched_value_changed");
-		log_text(&line, "operation", id);
+		log_text(&line, "operation", FORMAT_ID(&settlement->operation.id));
 		log_str(&line, "action", action->name);
 		log_str(&line, "field", part->name);
 		snprintf(why, sizeof(why),

@@ -194,7 +194,6 @@ static void write_reason(struct json_writer *json, const struct store_operation 
 {
 	const struct retry_after *wait = &operation->retry_after;
 	struct str reason = operation->reason;
-	char until[25];
 	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = INT32_MAX};
 
 	if (operation->state != STATE_UNKNOWN || (!operation->probe_doubt.len && !wait->until_ms)) {
@@ -205,10 +204,9 @@ static void write_reason(struct json_writer *json, const struct store_operation 
 	if (operation->probe_doubt.len)
 		buf_printf(&text, "; the probe is inconclusive: %.*s",
 			   STR_ARG(operation->probe_doubt));
-	time_format(wait->until_ms, until);
 	if (wait->until_ms)
 		buf_printf(&text, "; the %s's Retry-After ends at %s",
-			   wait->is_of_probe ? "probe" : "write", until);
+			   wait->is_of_probe ? "probe" : "write", FORMAT_TIME(wait->until_ms));
 	json_put_text(json, "reason", text.is_spoiled ? reason : buf_str(&text));
 }
 
@@ -253,7 +251,6 @@ static void write_state(struct json_writer *json, const struct store_operation *
 static void write_lock(struct json_writer *json, const struct store_rule_view *view)
 {
 	static const struct operation_id nobody;
-	char holder[OPERATION_ID_TEXT + 1];
 
 	json_put_object(json, "lock");
 	json_put_text(json, "name", view->lock_name);
@@ -262,8 +259,8 @@ static void write_lock(struct json_writer *json, const struct store_rule_view *v
 	if (view->lock_waiters)
 		json_put_integer(json, "waiting", view->lock_waiters);
 	json_name(json, "holder");
-	operation_id_write(&view->holder, holder);
-	json_text(json, memcmp(&view->holder, &nobody, sizeof(nobody)) ? holder : NULL);
+	json_text(json,
+		  memcmp(&view->holder, &nobody, sizeof(nobody)) ? FORMAT_ID(&view->holder) : NULL);
 	json_put_integer(json, "fence", (int64_t)view->fence);
 	json_put_integer(json, "version", (int64_t)view->lock_version);
 	json_close_object(json);
@@ -572,10 +569,7 @@ void list_next_json(struct json_writer *json, const struct operation_id *next, c
 
 void operation_id_json(struct json_writer *json, const char *name, const struct operation_id *id)
 {
-	char text[OPERATION_ID_TEXT + 1];
-
-	operation_id_write(id, text);
 	if (name)
 		json_name(json, name);
-	json_text(json, text);
+	json_text(json, FORMAT_ID(id));
 }

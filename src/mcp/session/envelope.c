@@ -79,13 +79,12 @@ static int64_t digest_first_url(const struct mcp_session *session, struct exchan
 	const struct settings *settings = mcp_settings(session);
 	const struct settings_upstream *upstream = &settings->upstreams[exchange->upstream];
 	struct host host = interception_of(exchange)->spelled;
-	char text[HOST_TEXT_SIZE];
 
 	if (!upstream->moved_from.text.len)
 		return session->url;
 	if (destination_is_url(&interception_of(exchange)->destination, upstream))
 		host = host_of_url(&upstream->moved_from);
-	return digest_url(settings, exchange, str_from(host_write(&host, 0, text)),
+	return digest_url(settings, exchange, str_from(FORMAT_HOST(&host, 0)),
 			  &upstream->moved_from);
 }
 

@@ -23,14 +23,13 @@ static struct vault_place place_of(const struct mcp_call *call)
 
 static struct str issue_state(struct mcp_call *write)
 {
-	char id[OPERATION_ID_TEXT + 1], plain[PLAIN_SIZE], text[2 * SEALED_SIZE] = "";
+	char plain[PLAIN_SIZE], text[2 * SEALED_SIZE] = "";
 	bool has_key = !policy_has_business_key(&write->request->policy);
 	struct str key = has_key ? write->request->token : STR("");
 	[[gnu::cleanup(buf_fini)]] struct buf sealed = {.max = SEALED_SIZE};
 
-	operation_id_write(&write->request->result.id, id);
-	snprintf(plain, sizeof(plain), "%s %u%s%.*s", id, write->round, has_key ? " " : "",
-		 STR_ARG(key));
+	snprintf(plain, sizeof(plain), "%s %u%s%.*s", FORMAT_ID(&write->request->result.id),
+		 write->round, has_key ? " " : "", STR_ARG(key));
 	vault_seal(write->request->worker->gate->vault, place_of(write), str_from(plain), &sealed);
 	if (sealed.is_spoiled)
 		write->editor.has_failed = true;
@@ -109,10 +108,9 @@ static struct str add_operation(struct mcp_call *write, struct str result)
 {
 	struct str meta = STR("{\"outcome\":\"running\",\"state\":\"running\"}");
 	struct editor *editor = &write->editor;
-	char id[OPERATION_ID_TEXT + 1];
 
-	operation_id_write(&write->request->result.id, id);
-	meta = span_put(editor, meta, SPAN_PATH("id"), span_quote(editor, str_from(id)));
+	meta = span_put(editor, meta, SPAN_PATH("id"),
+			span_quote(editor, str_from(FORMAT_ID(&write->request->result.id))));
 	meta = span_put(editor, meta, SPAN_PATH("token"),
 			span_quote(editor, write->request->token));
 	return span_put(editor, result, SPAN_PATH("_meta", "io.counterfoil/operation"), meta);

@@ -55,7 +55,6 @@ static void write_approval(struct buf *out, struct mcp_call *call, const char *i
 		request->command.result == 0 ? store_found(&request->command)->earlier_unknown
 					     : NULL;
 	struct str time = wording_fetch_time(request), error = STR("");
-	char earlier_id[OPERATION_ID_TEXT + 1];
 	[[gnu::cleanup(buf_fini)]] struct buf rest = {.max = TEXT_MAX};
 
 	buf_printf(&rest,
@@ -66,9 +65,8 @@ static void write_approval(struct buf *out, struct mcp_call *call, const char *i
 	if (earlier) {
 		/* Stored data needs a checked credential, which the next call will have. */
 		error = step_check_is_due(request) ? error : quote(call, &earlier->answer);
-		operation_id_write(&earlier->id, earlier_id);
 		buf_printf(&rest, "\nCheck first whether the earlier call %s made it.%s",
-			   earlier_id, error.len ? " It returned: " : "");
+			   FORMAT_ID(&earlier->id), error.len ? " It returned: " : "");
 	}
 	buf_printf(out, "This write is waiting for approval.");
 	add_if_it_fits(out, STR("Repeat it later for its result."), rest.len);

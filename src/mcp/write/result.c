@@ -149,9 +149,8 @@ static void describe_replay(struct buf *out, struct mcp_call *call,
 {
 	const struct store_operation *operation = &call->request->command.operation;
 	const char *consequence = ", so this one was not run.";
-	char when[25];
+	const char *when = FORMAT_TIME(operation->created_ms);
 
-	time_format(operation->created_ms, when);
 	if (result->outcome == OUTCOME_REUSED) {
 		buf_printf(out, "A write with the same business key exists");
 		consequence =
@@ -190,11 +189,8 @@ static void describe_end(struct buf *out, struct mcp_call *call,
 
 void mcp_write_lock_holder(struct buf *out, const struct problem_facts *problem)
 {
-	char holder[OPERATION_ID_TEXT + 1];
-
 	if (problem->problem == PROBLEM_LOCK_HELD && problem->view) {
-		operation_id_write(&problem->view->holder, holder);
-		mcp_write_detail(out, "Locked by", str_from(holder));
+		mcp_write_detail(out, "Locked by", str_from(FORMAT_ID(&problem->view->holder)));
 	}
 }
 
@@ -260,16 +256,14 @@ static bool send_with_metadata(struct mcp_call *call, const struct request_resul
 			       struct str body)
 {
 	struct gate_tap *tap = call->session->hub->worker->gate->tap;
-	char id[OPERATION_ID_TEXT + 1];
 
 	if (tap && result->status == TOOL_CALL_FOUND && !result->problem.problem)
 		tap->on_found_result(tap, &result->id, body);
 	if (result->is_replay && !result->problem.problem)
 		body = mcp_notice_mark_replay(call, body, result->body);
-	operation_id_write(&result->id, id);
 	return mcp_result_respond(call, span_put(&call->editor, body,
 						 SPAN_PATH("_meta", "io.counterfoil/operation"),
-						 metadata(call, result, id)));
+						 metadata(call, result, FORMAT_ID(&result->id))));
 }
 
 /* The sender gets the server's own response, once the outcome is stored. */
@@ -341,7 +335,6 @@ bool mcp_result_send(struct mcp_call *call, const struct request_result *result)
 	bool is_text = result->problem.problem || is_finding(call, result);
 	struct editor *editor = &call->editor;
 	struct str body = result->body, structured;
-	char id[OPERATION_ID_TEXT + 1];
 
 	if (call->is_closed)
 		return false;
@@ -372,6 +365,6 @@ bool mcp_result_send(struct mcp_call *call, const struct request_result *result)
 		return mcp_call_respond(call, "result", body);
 	else
 		return send_with_metadata(call, result, body);
-	operation_id_write(&result->id, id);
-	return send_with_metadata(call, result, add_description(call, result, body, id));
+	return send_with_metadata(call, result,
+				  add_description(call, result, body, FORMAT_ID(&result->id)));
 }

@@ -29,10 +29,7 @@ void mcp_server_writes_begin(struct mcp_call *write)
 
 static bool names_write(const struct enclosing_call *notes, struct str response)
 {
-	char id[OPERATION_ID_TEXT + 1];
-
-	operation_id_write(&notes->open.operation, id);
-	return str_contains(response, str_from(id));
+	return str_contains(response, str_from(FORMAT_ID(&notes->open.operation)));
 }
 
 static bool owns_refusal(const struct enclosing_call *notes, struct str error)

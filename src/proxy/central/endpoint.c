@@ -49,10 +49,8 @@ static void respond_ca(struct central *central, struct exchange *exchange)
 
 static void write_host(struct json_writer *json, struct host host, uint16_t usual_port)
 {
-	char text[HOST_TEXT_SIZE];
-
 	host.port = host.port ? host.port : usual_port;
-	json_text(json, host_write(&host, 0, text));
+	json_text(json, FORMAT_HOST(&host, 0));
 }
 
 static void write_spellings(struct json_writer *json, struct host host)

@@ -101,7 +101,7 @@ static bool start(struct check *check, const struct settings_upstream *upstream,
 {
 	static const struct channel_events events = {.opened = on_opened};
 	const struct host host = host_of_url(&upstream->url);
-	char plain_url[HOST_TEXT_SIZE + 8], authority[HOST_TEXT_SIZE];
+	char plain_url[HOST_TEXT_SIZE + 8];
 	const struct dialer_settings wanted = {
 		.url = query->purpose == RUN_ASK_PORT ? plain_url : upstream->url.text.at,
 		.proxy = upstream->proxy.at,
@@ -112,7 +112,7 @@ static bool start(struct check *check, const struct settings_upstream *upstream,
 					      : RUN_CHECK_MS,
 	};
 
-	snprintf(plain_url, sizeof(plain_url), "http://%s", host_write(&host, 0, authority));
+	snprintf(plain_url, sizeof(plain_url), "http://%s", FORMAT_HOST(&host, 0));
 	if (dialer_new(check->loop, &wanted, &check->dialer) != 0)
 		return false;
 	check->channel = channel_open(

@@ -21,11 +21,11 @@ enum { NAME_DIGEST_BYTES = 6 };
 static void describe(struct run_origin *origin)
 {
 	const struct run_handover *handover = &origin->handover;
-	char host[HOST_TEXT_SIZE], digits[2 * NAME_DIGEST_BYTES + 1] = "";
+	char digits[2 * NAME_DIGEST_BYTES + 1] = "";
 	struct hash digest;
 
 	snprintf(origin->url, sizeof(origin->url), "%s://%s", handover->is_https ? "https" : "http",
-		 host_write(&handover->target.host, handover->is_https ? 443 : 80, host));
+		 FORMAT_HOST(&handover->target.host, handover->is_https ? 443 : 80));
 	hash_bytes(origin->url, strlen(origin->url), &digest);
 	hex_write(digest.bytes, NAME_DIGEST_BYTES, digits);
 	snprintf(origin->name, sizeof(origin->name), "%s-%s", handover->target.profile, digits);

@@ -73,12 +73,11 @@ int greeting_check(const struct host *host, const struct egress *egress, atomic_
 
 bool greeting_refuse(int check, int client, const struct host *host)
 {
-	char byte, name[HOST_TEXT_SIZE], line[HOST_TEXT_SIZE + sizeof(GREETING_REFUSAL) + 16];
+	char byte, line[HOST_TEXT_SIZE + sizeof(GREETING_REFUSAL) + 16];
 
 	if (check < 0 || recv(check, &byte, 1, MSG_DONTWAIT) != 1)
 		return false;
-	snprintf(line, sizeof(line), "counterfoil: " GREETING_REFUSAL "\r\n",
-		 host_write(host, 0, name));
+	snprintf(line, sizeof(line), "counterfoil: " GREETING_REFUSAL "\r\n", FORMAT_HOST(host, 0));
 	send(client, line, strlen(line), MSG_DONTWAIT | MSG_NOSIGNAL);
 	return true;
 }

@@ -151,7 +151,7 @@ static bool take_head(struct client *client)
 static void relay(struct client *client, enum report_kind direct)
 {
 	const struct link *link = client->listener->link;
-	char detail[HOST_TEXT_SIZE + 256], host[HOST_TEXT_SIZE];
+	char detail[HOST_TEXT_SIZE + 256];
 	const struct egress *egress = &link->shared->egress;
 	struct egress javas;
 	struct tunnel tunnel;
@@ -169,7 +169,7 @@ static void relay(struct client *client, enum report_kind direct)
 		hang_up(client);
 	} else if (why) {
 		snprintf(detail, sizeof(detail), "Cannot connect to %s: %s.",
-			 host_write(&client->request.host, 0, host), why);
+			 FORMAT_HOST(&client->request.host, 0), why);
 		refuse(client, 502, detail);
 	} else if (is_named || take_head(client)) {
 		relay_run(client->fd, tunnel.server, &client->request,
@@ -183,7 +183,6 @@ static bool refuse_other_protocol(struct client *client, int64_t until_ms)
 {
 	struct proxy_listener *listener = client->listener;
 	const struct host *host = &client->request.host;
-	char name[HOST_TEXT_SIZE];
 	bool is_refused = false;
 	int check;
 
@@ -196,7 +195,7 @@ static bool refuse_other_protocol(struct client *client, int64_t until_ms)
 		is_refused = greeting_refuse(check, client->fd, host);
 	close(check);
 	if (is_refused && !atomic_exchange(&listener->has_reported_greeting, true))
-		listener->report(GREETING_REFUSAL, host_write(host, 0, name));
+		listener->report(GREETING_REFUSAL, FORMAT_HOST(host, 0));
 	return is_refused;
 }
 

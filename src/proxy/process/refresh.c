@@ -71,7 +71,6 @@ static void announce_hosts(struct refresh *it)
 {
 	const struct run_shared *shared = it->listener->link->shared;
 	const char *previous = "";
-	char text[HOST_TEXT_SIZE];
 
 	for (size_t i = shared->target_count; i-- > 0;) {
 		const struct host *host = &shared->targets[i].host;
@@ -85,7 +84,7 @@ static void announce_hosts(struct refresh *it)
 		it->listener->report(
 			"warning: the gateway now protects new connections to %s. Those that are "
 			"already open stay direct%s. Restart the run to protect them too",
-			host_write(host, 443, text),
+			FORMAT_HOST(host, 443),
 			environment_exempts(it->monitor->environment, host)
 				? ", and so do all connections of programs other than Node.js and "
 				  "Python, because the command's NO_PROXY covers this host"

@@ -29,7 +29,6 @@ bool remote_set_url(struct remote *remote, struct str url)
 {
 	bool is_https = str_starts_with_nocase(url, STR("https://"));
 	struct str authority = str_after(url, STR("://"));
-	char text[HOST_TEXT_SIZE];
 	struct host host;
 
 	authority.len -= str_ends_with(authority, STR("/"));
@@ -39,7 +38,7 @@ bool remote_set_url(struct remote *remote, struct str url)
 	if (!host.port)
 		host.port = is_https ? 443 : 80;
 	snprintf(remote->url, sizeof(remote->url), "%s://%s", is_https ? "https" : "http",
-		 host_write(&host, 0, text));
+		 FORMAT_HOST(&host, 0));
 	return true;
 }
 
@@ -276,11 +275,10 @@ int remote_poll(struct remote *remote, CURL *easy, struct buf *out_body)
 CURL *remote_open(struct remote *remote, const struct proxy_request *request,
 		  char why[REMOTE_WHY_SIZE])
 {
-	char host[HOST_TEXT_SIZE];
 	[[gnu::cleanup(buf_fini)]] struct buf body = {.max = REMOTE_BODY_MAX};
 
 	return open_with(remote, request->is_https ? NULL : "CONNECT",
-			 host_write(&request->host, 0, host), &body, why);
+			 FORMAT_HOST(&request->host, 0), &body, why);
 }
 
 /* Unless `marks` is NULL, it is set for each listed target. A target is filled before it counts. */

@@ -79,7 +79,7 @@ const char *tunnel_open(struct tunnel *tunnel, const struct proxy_request *reque
 {
 	/* Node.js also sends http:// requests through CONNECT. */
 	bool is_https = request->is_connect ? request->host.port != 80 : request->is_https;
-	char url[URL_SIZE], authority[HOST_TEXT_SIZE];
+	char url[URL_SIZE];
 	struct curl_setup setup = {
 		.url = url,
 		.connect_timeout_ms = CONNECT_MS,
@@ -92,7 +92,7 @@ const char *tunnel_open(struct tunnel *tunnel, const struct proxy_request *reque
 	*tunnel = (struct tunnel){.server = server};
 	buf_init(&tunnel->proxy_lines, (size_t)2 * EGRESS_PROXY_SIZE);
 	snprintf(url, sizeof(url), "%s://%s", request->is_https ? "https" : "http",
-		 host_write(&request->host, 0, authority));
+		 FORMAT_HOST(&request->host, 0));
 	tunnel->is_to_proxy = !request->is_connect && !request->is_https && setup.proxy[0] &&
 			      !str_starts_with_nocase(str_from(setup.proxy), STR("socks"));
 	if (tunnel->is_to_proxy && !address_proxy(tunnel, setup.proxy, url))

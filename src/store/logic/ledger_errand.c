@@ -359,7 +359,6 @@ static int begin_sending(struct ledger *ledger, struct store_command *command,
 static int is_agreed_to(struct ledger *ledger, struct store_command *command,
 			struct store_errand *errand)
 {
-	char id[OPERATION_ID_TEXT + 1];
 	int64_t op = id_op(&errand->operation.id);
 	struct hash agreed;
 	int r = ledger_read_approval(ledger, op, command->mem, false, &errand->approval, &agreed);
@@ -368,8 +367,8 @@ static int is_agreed_to(struct ledger *ledger, struct store_command *command,
 		return r;
 	if (r == 0 && approval_lets(&errand->approval, &agreed, &errand->operation.fingerprint))
 		return 1;
-	operation_id_write(&errand->operation.id, id);
-	log_note(ledger->log, LOG_ERROR, "store_not_agreed", "operation", id);
+	log_note(ledger->log, LOG_ERROR, "store_not_agreed", "operation",
+		 FORMAT_ID(&errand->operation.id));
 	return ledger->rows->due_put(ledger, op, STATE_QUEUED, INT64_MAX);
 }
 

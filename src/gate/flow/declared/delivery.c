@@ -264,7 +264,6 @@ static void warn_if_shared(struct request *request)
 {
 	const struct action *action = request->policy.action;
 	struct gate *gate = request->worker->gate;
-	char id[OPERATION_ID_TEXT + 1];
 	struct log_line line;
 
 	if (request_owns_write(request) || request->decided.is_keyed_retry ||
@@ -275,10 +274,9 @@ static void warn_if_shared(struct request *request)
 	request->decided.is_shared = true;
 	if (!count_shared(gate->deliveries, action->name, env_wall_ms(request->loop->env)))
 		return;
-	operation_id_write(&request->result.id, id);
 	log_begin(&line, gate->log, LOG_WARNING, "result-shared");
 	log_str(&line, "action", action->name);
-	log_text(&line, "operation", id);
+	log_text(&line, "operation", FORMAT_ID(&request->result.id));
 	log_text(&line, "what",
 		 "two connected clients sent an identical write, and both got the result of one; "
 		 "if they are separate jobs, give each its own Counterfoil-Task");

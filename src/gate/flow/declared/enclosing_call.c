@@ -271,13 +271,12 @@ static const char *lead_of(const struct request *request, enum problem problem)
 
 static struct str describe(const struct request *request, enum problem problem)
 {
-	char id[OPERATION_ID_TEXT + 1];
-
-	operation_id_write(&request->result.id, id);
 	return arena_printf(request->mem, "%s Counterfoil: %s%s.%.*s", lead_of(request, problem),
 			    problem_kind(problem)->slug,
 			    request->result.has_operation
-				    ? arena_printf(request->mem, " (operation %s)", id).at
+				    ? arena_printf(request->mem, " (operation %s)",
+						   FORMAT_ID(&request->result.id))
+					      .at
 				    : "",
 			    STR_ARG(request->result.problem.evidence));
 }

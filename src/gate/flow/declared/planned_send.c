@@ -88,7 +88,6 @@ static void explain_finish(struct request *request)
 	struct problem_facts *problem = &request->result.problem;
 	const struct next_action next = request_next_action(request, request->command.operation);
 	int64_t left_ms = MAX(next.send_from_ms - env_wall_ms(request->loop->env), 0);
-	char from[25], until[25];
 
 	request->result.outcome = OUTCOME_UNKNOWN;
 	*problem = (struct problem_facts){
@@ -97,14 +96,13 @@ static void explain_finish(struct request *request)
 		.finish_by_ms = next.finish_by_ms,
 		.lead = lead_of_difference(request),
 	};
-	time_format(next.send_from_ms, from);
-	time_format(problem->finish_by_ms, until);
 	if (!problem->lead)
 		problem->lead =
 			arena_printf(request->mem,
 				     UNCONFIRMED "send it, from %s until %s, or else %s. %s You "
 						 "can go on without calling again.",
-				     from, until,
+				     FORMAT_TIME(next.send_from_ms),
+				     FORMAT_TIME(problem->finish_by_ms),
 				     request->input.is_tool_call ? "report that it could not"
 								 : "list it for an operator",
 				     no_other_way(request))

@@ -39,15 +39,13 @@ enum step declared_refuse_difference(struct request *request, const struct decla
 {
 	const struct store_operation *write = &request->command.operation;
 	struct problem_facts *problem = &request->result.problem;
-	char id[OPERATION_ID_TEXT + 1], when[25];
 	struct buf text;
+	const char *id = FORMAT_ID(&request->result.id);
 
-	operation_id_write(&request->result.id, id);
-	time_format(write->created_ms, when);
 	buf_init(&text, DETAIL_MAX);
 	buf_printf(&text, DIFFERS_CAUSE " (operation %s, %s, %s",
 		   STR_ARG(request->decided.differing), id, operation_state_name(write->state),
-		   when);
+		   FORMAT_TIME(write->created_ms));
 	if (write->reference.len)
 		buf_printf(&text, ", reference %.*s", STR_ARG(write->reference));
 	buf_printf(&text, ").");
@@ -83,17 +81,15 @@ enum step declared_refuse_blocked(struct request *request, const struct declared
 enum step declared_refuse_cancelled(struct request *request)
 {
 	const struct store_operation *write = &request->command.operation;
-	char id[OPERATION_ID_TEXT + 1];
 	struct buf detail;
 
-	operation_id_write(&write->id, id);
 	buf_init(&detail, DETAIL_MAX);
 	buf_printf(&detail, "It was cancelled before it was sent (%.*s).", STR_ARG(write->reason));
 	refuse(request, OUTCOME_REFUSED,
 	       write->blocks_retries ? PROBLEM_WRITE_BLOCKED : PROBLEM_OPERATION_CANCELLED,
 	       &detail);
 	if (write->blocks_retries)
-		offer_to_free_key(request, id);
+		offer_to_free_key(request, FORMAT_ID(&write->id));
 	request->result.problem.status = 403;
 	request->result.problem.has_advice = true;
 	request->result.problem.advice = ADVICE_HUMAN;

@@ -306,7 +306,6 @@ static bool explain_hold(const struct request *request, struct problem_facts *pr
 {
 	int64_t end_ms = hold_end_ms(request), hold_ms;
 	const char *from = "";
-	char when[25];
 
 	if (!problem_is_unknown(problem->problem) || !end_ms)
 		return false;
@@ -314,11 +313,11 @@ static bool explain_hold(const struct request *request, struct problem_facts *pr
 	problem->after_s =
 		MAX(request->role == AS_SENDER || request->recovers_itself ? problem->after_s : 0,
 		    seconds_until(request, end_ms));
-	time_format(end_ms, when);
 	if (hold_ms && problem->ends_by_itself)
 		from = arena_printf(request->mem, IN_SECONDS, problem->after_s).at;
 	else if (hold_ms)
-		from = arena_printf(request->mem, IN_SECONDS " (from %s)", problem->after_s, when)
+		from = arena_printf(request->mem, IN_SECONDS " (from %s)", problem->after_s,
+				    FORMAT_TIME(end_ms))
 			       .at;
 	problem->lead = lead_of_hold(request, problem, from);
 	return true;
@@ -540,7 +539,6 @@ static void add_remedy(const struct request *request, struct request_result *res
 	const char *const *remedy = remedies[problem->problem];
 	struct str cause = str_from(problem->detail);
 	struct str advice = advise_on_error(request, problem->problem);
-	char id[OPERATION_ID_TEXT + 1];
 
 	if (!remedy[0] || (problem->problem == PROBLEM_RESPONSE_NOT_RETAINED &&
 			   !request_has_business_key(request) &&
@@ -554,15 +552,14 @@ static void add_remedy(const struct request *request, struct request_result *res
 					(request->rules.unique_ms || wording_has_hold(request))
 				? STR("This retry is held")
 				: STR("This retry is held until the outcome is known");
-	operation_id_write(&result->id, id);
 	cause.len -= str_ends_with(cause, STR("."));
 	problem->detail =
 		arena_printf(request->mem, "%.*s%s", STR_ARG(cause), cause.len ? "." : "").at;
-	problem_add_remedy(
-		problem,
-		arena_printf(request->mem, "%.*s%s %s%s", STR_ARG(advice), remedy[0], id, remedy[1])
-			.at,
-		request->mem);
+	problem_add_remedy(problem,
+			   arena_printf(request->mem, "%.*s%s %s%s", STR_ARG(advice), remedy[0],
+					FORMAT_ID(&result->id), remedy[1])
+				   .at,
+			   request->mem);
 	problem->ends_with_command = problem->remedy_len > 0;
 }
 

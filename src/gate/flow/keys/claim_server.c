@@ -23,13 +23,12 @@ static int add_host(struct request *request, struct old_keys *keys)
 {
 	const struct settings_upstream *upstream = policy_upstream(&request->policy);
 	const struct host host = host_of_url(upstream_first_url(upstream));
-	char text[HOST_TEXT_SIZE];
 
 	if (!destination_is_url(&interception_of(request->owner)->destination, upstream))
 		return 0;
-	keys->host = arena_str(request->mem, str_from(host_write(&host, 0, text)));
-	keys->run_host = arena_str(request->mem,
-				   str_from(host_write(&host, host.port == 80 ? 80 : 443, text)));
+	keys->host = arena_str(request->mem, str_from(FORMAT_HOST(&host, 0)));
+	keys->run_host =
+		arena_str(request->mem, str_from(FORMAT_HOST(&host, host.port == 80 ? 80 : 443)));
 	return keys->host.at && keys->run_host.at ? 0 : FAIL_MEMORY;
 }
 

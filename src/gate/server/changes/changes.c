@@ -23,9 +23,8 @@ enum { LOAD_MEMORY = 256 * 1024 * 1024, PASSES_MAX = 16 };
 static struct str server_of(const struct settings_url *url, struct arena *mem)
 {
 	const struct host host = host_of_url(url);
-	char text[HOST_TEXT_SIZE];
 
-	return arena_str(mem, str_from(host_write(&host, 0, text)));
+	return arena_str(mem, str_from(FORMAT_HOST(&host, 0)));
 }
 
 /* What gives a key its account. Keys per task span the accounts of credentials. */

@@ -58,10 +58,10 @@ static bool read_period(struct str line, struct period *out)
 /* Unless `out` has a line for that server and host. */
 static void add_period(const struct period *period, struct buf *out)
 {
-	char host[HOST_TEXT_SIZE], start[2 * HOST_TEXT_SIZE];
+	char start[2 * HOST_TEXT_SIZE];
 
 	snprintf(start, sizeof(start), "%" PRIu64 " %s ", period->server,
-		 host_write(&period->host, 0, host));
+		 FORMAT_HOST(&period->host, 0));
 	if (!str_contains(buf_str(out), str_from(start)))
 		buf_printf(out, "%s%" PRIu64 " %" PRIu64 "\n", start, period->from_ms,
 			   period->to_ms);
@@ -124,7 +124,6 @@ static bool note_key(void *context, const struct live_key *key, struct arena *me
 static bool review(struct load *load, const char *file, struct period *period)
 {
 	const struct settings_upstream *upstream = NULL;
-	char host[HOST_TEXT_SIZE];
 
 	for (size_t i = 0; i < load->settings->action_count; i++) {
 		if ((uint64_t)load->keys->actions[i].server != period->server ||
@@ -153,7 +152,7 @@ static bool review(struct load *load, const char *file, struct period *period)
 			  arena_printf(&load->mem,
 				       "the hosts of upstream %s no longer include %s, which has "
 				       "live business keys, so a retry to that host is sent again",
-				       upstream->name.at, host_write(&period->host, 443, host)),
+				       upstream->name.at, FORMAT_HOST(&period->host, 443)),
 			  "list it in `hosts` again, unless no program calls it any more");
 	return period->has_keys;
 }
