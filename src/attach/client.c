@@ -57,15 +57,13 @@ bool attach_is_background(int directory)
 	int fd = openat(directory, "gate.json", O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 	char text[ADDRESSES_FILE_MAX];
 	ssize_t len = fd < 0 ? 0 : read(fd, text, sizeof(text));
-	struct json_value *json, *listen = NULL;
-	struct json_error unused;
+	struct json_value *listen = NULL;
 	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = ADDRESSES_MEMORY};
 
 	if (fd >= 0)
 		close(fd);
-	if (len > 0 &&
-	    json_read(str_of(text, (size_t)len), &json_limits_default, &mem, &json, &unused) == 0)
-		listen = json_member(json, STR("listen"));
+	if (len > 0)
+		listen = json_member(json_parse(str_of(text, (size_t)len), &mem), STR("listen"));
 	return listen && listen->type == JSON_STRING && !listen->string.len;
 }
 

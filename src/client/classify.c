@@ -94,11 +94,9 @@ static void read_problem(struct str body, struct arena *mem, struct answer_facts
 {
 	const struct json_value *after;
 	struct json_value *json;
-	struct json_error error;
 	struct str type;
 
-	if (body.len > FACTS_BODY_MAX ||
-	    json_read(body, &json_limits_default, mem, &json, &error) != 0)
+	if (body.len > FACTS_BODY_MAX || !(json = json_parse(body, mem)))
 		return;
 	type = json_str_at(json, STR("/type"));
 	/* With the status of a success it contradicts itself. */

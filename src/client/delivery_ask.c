@@ -118,11 +118,9 @@ static bool find_operation(struct delivery *delivery, const struct json_value **
 	struct str text = arena_str(delivery->mem, buf_str(&delivery->answer.body));
 	const struct json_value *list, *state;
 	struct json_value *json;
-	struct json_error error;
 
 	*out = NULL;
-	if (delivery->answer.status != 200 || !text.at ||
-	    json_read(text, &json_limits_default, delivery->mem, &json, &error) != 0)
+	if (delivery->answer.status != 200 || !text.at || !(json = json_parse(text, delivery->mem)))
 		return false;
 	list = json_at(json, STR("/operations"));
 	if (list && list->type == JSON_ARRAY) {

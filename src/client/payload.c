@@ -207,13 +207,10 @@ struct str payload_difference(struct str before, struct str after, struct arena 
 {
 	struct difference difference = {.named = 0};
 	struct json_value *old, *new;
-	struct json_error error;
 	struct str text;
 
-	if (!before.len || !after.len ||
-	    json_read(before, &json_limits_default, mem, &old, &error) != 0 ||
-	    json_read(after, &json_limits_default, mem, &new, &error) != 0 || !is_digest_map(old) ||
-	    !is_digest_map(new))
+	if (!before.len || !after.len || !(old = json_parse(before, mem)) ||
+	    !(new = json_parse(after, mem)) || !is_digest_map(old) || !is_digest_map(new))
 		return arena_str(mem, STR("the body differs"));
 	buf_init(&difference.text, MEMBERS_BYTES_MAX);
 	name_those(&difference, "changed", new, old, true);

@@ -126,13 +126,11 @@ static void write_in_one_line(struct json_writer *json, struct str text)
 /* The body as a value of its own, where it is JSON of one reading. */
 static bool write_json_body(struct json_writer *json, struct str body)
 {
-	struct json_value *value;
-	struct json_error error;
 	struct arena mem;
 	bool is_json;
 
 	arena_init(&mem, 32 * body.len + 64 * 1024);
-	is_json = json_read(body, &json_limits_default, &mem, &value, &error) == 0;
+	is_json = json_parse(body, &mem) != NULL;
 	arena_fini(&mem);
 	if (is_json)
 		write_in_one_line(json, body);

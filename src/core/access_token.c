@@ -137,13 +137,8 @@ int access_token_read(struct str body, struct arena *mem, struct access_token *o
 
 struct str access_token_error(struct str body, struct arena *mem)
 {
-	const struct json_value *code;
-	struct json_value *root;
-	struct json_error error;
+	const struct json_value *code = json_member(json_parse(body, mem), STR("error"));
 
-	if (json_read(body, &json_limits_default, mem, &root, &error) != 0)
-		return STR("");
-	code = json_member(root, STR("error"));
 	if (!code || code->type != JSON_STRING || code->string.len > ERROR_CODE_MAX ||
 	    !is_token(code->string))
 		return STR("");

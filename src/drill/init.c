@@ -78,15 +78,6 @@ static struct str ask(const struct drill_init_options *options, FILE *in, const 
 	return answer.len ? arena_str(mem, answer) : usual;
 }
 
-static bool is_json(struct str text, bool is_object, struct arena *mem)
-{
-	struct json_value *value;
-	struct json_error error;
-
-	return json_read(text, &json_limits_default, mem, &value, &error) == 0 &&
-	       (!is_object || value->type == JSON_OBJECT);
-}
-
 static bool is_pointer(struct str text)
 {
 	return text.len && text.at[0] == '/' && json_is_utf8(text);
@@ -95,11 +86,9 @@ static bool is_pointer(struct str text)
 /* A member whose text is the marker alone: what a list can be asked for. */
 static struct str marked_member(struct str body, struct arena *mem)
 {
-	struct json_value *value;
-	struct json_error error;
+	struct json_value *value = json_parse(body, mem);
 
-	if (json_read(body, &json_limits_default, mem, &value, &error) != 0 ||
-	    value->type != JSON_OBJECT)
+	if (!value || value->type != JSON_OBJECT)
 		return STR("");
 	for (size_t i = 0; i < value->object.count; i++) {
 		const struct json_member *member = &value->object.members[i];
@@ -125,7 +114,7 @@ static int check_draft(const struct draft *draft, struct arena *mem)
 	if (!draft->method.len || !draft->path.len || draft->path.at[0] != '/')
 		return unfit("the write must be a method and a path, such as POST /v1/tickets",
 			     draft->path);
-	if (!is_json(draft->body, false, mem))
+	if (!json_parse(draft->body, mem))
 		return unfit("the body is not JSON", draft->body);
 	if (!is_pointer(draft->id))
 		return unfit("the ID must be a JSON pointer, such as /id", draft->id);

@@ -59,14 +59,6 @@ static bool decode_body(struct inspection *inspection)
 			     &inspection->decoded, &inspection->body, &unused) == 0;
 }
 
-static struct json_value *parse_json(struct str text, struct arena *mem)
-{
-	struct json_value *value;
-	struct json_error unused;
-
-	return json_read(text, &json_limits_default, mem, &value, &unused) == 0 ? value : NULL;
-}
-
 /* Method overrides */
 
 bool reads_is_safe_method(struct str method)
@@ -164,7 +156,7 @@ static enum access classify_read(struct inspection *inspection)
 	if (!mentions_override(inspection->body) &&
 	    !(kind == BODY_JSON && may_escape_name(inspection->body)))
 		return ACCESS_READ;
-	json = kind == BODY_JSON ? parse_json(inspection->body, &inspection->mem) : NULL;
+	json = kind == BODY_JSON ? json_parse(inspection->body, &inspection->mem) : NULL;
 	if (json)
 		return json_member(json, STR("_method")) ? ACCESS_OVERRIDE : ACCESS_READ;
 	return ACCESS_BY_METHOD; /* such as one JSON value per line */
@@ -256,7 +248,7 @@ static bool read_parameters(struct str text, bool is_url, struct arena *mem,
 			return false;
 		out->values[at] = (struct json_value){.type = JSON_STRING, .string = value};
 		out->members[at].name = name;
-		out->members[at].value = str_equal(name, STR("extensions")) ? parse_json(value, mem)
+		out->members[at].value = str_equal(name, STR("extensions")) ? json_parse(value, mem)
 									    : &out->values[at];
 		if (!out->members[at].value)
 			return false;
@@ -273,7 +265,7 @@ static bool body_is_query(struct inspection *inspection)
 	const struct json_value *json;
 
 	if (media_type_kind(type) == BODY_JSON) {
-		json = parse_json(inspection->body, &inspection->mem);
+		json = json_parse(inspection->body, &inspection->mem);
 		return json && graphql_request_is_query(json);
 	}
 	if (charset.len && !str_equal_nocase(charset, STR("utf-8")))
@@ -360,7 +352,7 @@ const struct json_value *reads_graphql_body(const struct settings *settings,
 	if (decode_body(&inspection))
 		text = inspection.decoded.len ? arena_str(mem, inspection.body) : inspection.body;
 	buf_fini(&inspection.decoded);
-	return text.at ? parse_json(text, mem) : NULL;
+	return text.at ? json_parse(text, mem) : NULL;
 }
 
 /* Routes */

@@ -54,10 +54,8 @@ int64_t search_key_term(const struct vault *vault, const struct str *parts, size
 int64_t search_key_term_of_text(const struct vault *vault, struct str text, struct arena *mem)
 {
 	struct str parts[RULE_PARTS_MAX];
-	struct json_error unused;
-	struct json_value *list;
-	bool is_list = json_read(text, &json_limits_default, mem, &list, &unused) == 0 &&
-		       list->type == JSON_ARRAY && list->array.count > 1 &&
+	struct json_value *list = json_parse(text, mem);
+	bool is_list = list && list->type == JSON_ARRAY && list->array.count > 1 &&
 		       list->array.count <= RULE_PARTS_MAX;
 
 	for (size_t i = 0; is_list && i < list->array.count; i++) {

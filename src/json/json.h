@@ -105,6 +105,8 @@ struct json_member {
  */
 int json_read(struct str text, const struct json_limits *limits, struct arena *mem,
 	      struct json_value **out_value, struct json_error *out_error);
+/* The same with the default limits. NULL if the text is refused or `mem` is full. */
+struct json_value *json_parse(struct str text, struct arena *mem);
 
 /* A member by name; NULL when `object` is NULL, is no object or has none. */
 struct json_value *json_member(const struct json_value *object, struct str name);

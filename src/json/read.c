@@ -111,6 +111,14 @@ int json_read(struct str text, const struct json_limits *limits, struct arena *m
 	return r;
 }
 
+struct json_value *json_parse(struct str text, struct arena *mem)
+{
+	struct json_value *value;
+	struct json_error unused;
+
+	return json_read(text, &json_limits_default, mem, &value, &unused) == 0 ? value : NULL;
+}
+
 static bool skip_word(struct reader *reader, struct str word)
 {
 	if (!str_starts_with(str_of(reader->at, (size_t)(reader->end - reader->at)), word))

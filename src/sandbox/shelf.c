@@ -79,8 +79,6 @@ void record_write(const struct record *record, struct buf *out)
 
 const struct json_value *record_read(const struct record *record, struct arena *mem)
 {
-	struct json_value *object;
-	struct json_error error;
 	struct buf text;
 	struct str copy;
 
@@ -88,8 +86,7 @@ const struct json_value *record_read(const struct record *record, struct arena *
 	record_write(record, &text);
 	copy = arena_str(mem, buf_str(&text));
 	buf_fini(&text);
-	return copy.len && json_read(copy, &json_limits_default, mem, &object, &error) == 0 ? object
-											    : NULL;
+	return copy.len ? json_parse(copy, mem) : NULL;
 }
 
 static struct record **place_of(struct shelf *shelf, uint64_t number)

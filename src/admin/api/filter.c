@@ -76,11 +76,9 @@ bool api_filter_business_key(const struct gate *gate, struct str text, struct ar
 	static const struct business_key matches_nothing = {.action = {"", 0}};
 	const struct business_key *keys = NULL;
 	const struct settings *settings = NULL;
-	struct json_error error;
-	struct json_value *array;
+	struct json_value *array = json_parse(text, mem);
 
-	if (json_read(text, &json_limits_default, mem, &array, &error) != 0 ||
-	    array->type != JSON_ARRAY)
+	if (array && array->type != JSON_ARRAY)
 		array = NULL;
 	while ((settings = gate_next_settings(gate, settings))) {
 		if (!add_keys(settings, text, array, mem, &keys))

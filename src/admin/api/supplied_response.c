@@ -93,11 +93,9 @@ static const char *read_http(struct store_answer *answer, struct arena *mem)
 /* The canonical form is a single line, as MCP over stdio requires. */
 static const char *read_tool_result(struct str *text, struct arena *mem)
 {
-	struct json_value *result, *content = NULL;
-	struct json_error error;
+	struct json_value *result = json_parse(*text, mem);
+	struct json_value *content = json_member(result, STR("content"));
 
-	if (json_read(*text, &json_limits_default, mem, &result, &error) == 0)
-		content = json_member(result, STR("content"));
 	if (content && content->type == JSON_ARRAY &&
 	    !response_is_set(json_member(result, STR("isError"))) &&
 	    json_canonical_str(result, mem, text) == 0)

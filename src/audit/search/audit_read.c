@@ -111,8 +111,6 @@ static void open_text(struct reader *reader, struct str bytes, struct audit_reco
 {
 	const struct entry_key *key =
 		record->entry.is_encrypted ? key_of(reader, record->entry.epoch) : NULL;
-	struct json_error error;
-	struct json_value *value;
 
 	buf_clear(&reader->text);
 	arena_fini(&reader->mem);
@@ -128,8 +126,7 @@ static void open_text(struct reader *reader, struct str bytes, struct audit_reco
 		return;
 	}
 	record->text = buf_str(&reader->text);
-	if (json_read(record->text, &json_limits_default, &reader->mem, &value, &error) == 0)
-		record->value = value;
+	record->value = json_parse(record->text, &reader->mem);
 }
 
 static int tell(struct reader *reader, struct str bytes)

@@ -73,7 +73,6 @@ static const char *check_fields(const struct json_value *item, struct str bytes,
 	uint8_t subkey[ENTRY_KEY_SIZE], nonce[crypto_aead_chacha20poly1305_ietf_NPUBBYTES] = {0};
 	char *plain = arena_alloc(mem, entry->payload.len), time[TIME_TEXT];
 	struct json_value *actual;
-	struct json_error error;
 	struct str a, b;
 
 	memcpy(nonce + sizeof(nonce) - NONCE_TAIL, entry->nonce + ENTRY_NONCE_SIZE - NONCE_TAIL,
@@ -87,8 +86,7 @@ static const char *check_fields(const struct json_value *item, struct str bytes,
 	time_format((int64_t)entry->time_ms, time);
 	if (!str_equal(json_member_str(item, "time"), str_from(time)))
 		return "its time is not that of the logged entry";
-	if (json_read(str_of(plain, entry->payload.len - ENTRY_TAG_SIZE), &json_limits_default, mem,
-		      &actual, &error) != 0 ||
+	if (!(actual = json_parse(str_of(plain, entry->payload.len - ENTRY_TAG_SIZE), mem)) ||
 	    json_canonical_str(actual, mem, &a) != 0 || json_canonical_str(claimed, mem, &b) != 0 ||
 	    !str_equal(a, b))
 		return "its readable entry differs from the logged one";
@@ -133,13 +131,11 @@ enum proof_verdict evidence_check(struct str file, const struct note_verifier *k
 	struct json_value *root, *items = NULL;
 	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = 4 * (size_t)EVIDENCE_SIZE_MAX};
 	struct arena item_mem;
-	struct json_error error;
 	uint64_t next = 0;
 
 	report->count = 0;
 	report->why = NULL;
-	if (json_read(file, &json_limits_default, &mem, &root, &error) == 0 &&
-	    root->type == JSON_OBJECT && root->object.count == 1)
+	if ((root = json_parse(file, &mem)) && root->type == JSON_OBJECT && root->object.count == 1)
 		items = json_member(root, STR(EVIDENCE_NAME));
 	for (; items && items->type == JSON_ARRAY && report->count < items->array.count;
 	     report->count++) {

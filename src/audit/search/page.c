@@ -112,8 +112,6 @@ static const struct entry_key *key_of(struct reader *reader, uint32_t epoch)
 static bool tell(struct reader *reader, struct str bytes)
 {
 	struct audit_entry told = {.bytes = bytes};
-	struct json_error error;
-	struct json_value *value;
 	const char *why;
 
 	if (entry_read(bytes, &told.entry, &why) != 0)
@@ -124,8 +122,7 @@ static bool tell(struct reader *reader, struct str bytes)
 	told.key = told.entry.is_encrypted ? key_of(reader, told.entry.epoch) : NULL;
 	if (entry_open(bytes, told.key, &reader->text) == 0) {
 		told.text = buf_str(&reader->text);
-		if (json_read(told.text, &json_limits_default, &reader->mem, &value, &error) == 0)
-			told.value = value;
+		told.value = json_parse(told.text, &reader->mem);
 	}
 	return reader->page->on_entry(reader->page->state, &told);
 }

@@ -116,7 +116,6 @@ static bool write_body(struct str value, struct arena *mem, struct buf *body)
 {
 	const char *fault = secret_value_fault(value);
 	struct json_value *read;
-	struct json_error error;
 	struct json_writer json;
 
 	if (text_file_is_utf16(value))
@@ -129,8 +128,7 @@ static bool write_body(struct str value, struct arena *mem, struct buf *body)
 	json_open_object(&json);
 	json_pair(&json, "value", value);
 	json_close_object(&json);
-	if (!body->is_spoiled &&
-	    json_read(buf_str(body), &json_limits_default, mem, &read, &error) == 0 &&
+	if (!body->is_spoiled && (read = json_parse(buf_str(body), mem)) &&
 	    str_equal(json_member(read, STR("value"))->string, value))
 		return true;
 	command_message("The secret is not valid UTF-8.");

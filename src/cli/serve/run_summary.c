@@ -364,15 +364,13 @@ void run_summary_print_remote(struct proxy_listener *listener, struct run_wrappe
 	struct remote *remote = listener->remote;
 	char target[SUMMARY_MAX], why[REMOTE_WHY_SIZE];
 	struct json_value *report = NULL;
-	struct json_error unused;
 	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = (size_t)8 * REMOTE_BODY_MAX};
 	[[gnu::cleanup(buf_fini)]] struct buf body = {.max = REMOTE_BODY_MAX};
 
 	snprintf(target, sizeof(target), "/.counterfoil/run?connections=%u&elapsed_ms=%lld",
 		 remote->used_count, (long long)(env_wall_ms(&env_machine) - shared->started_ms));
 	if (remote_call(remote, "POST", target, &body, why) &&
-	    json_read(buf_str(&body), &json_limits_default, &mem, &report, &unused) == 0 &&
-	    json_member(report, STR("writes")))
+	    (report = json_parse(buf_str(&body), &mem)) && json_member(report, STR("writes")))
 		print_remote_report(listener->link, wrappers, report);
 	else
 		command_message("%s: no report, and writes may have happened; on the gateway, see "

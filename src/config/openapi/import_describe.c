@@ -58,16 +58,12 @@ static const struct json_value *value_of(struct description *it, const struct no
 					 bool is_text)
 {
 	struct json_value *value;
-	struct json_error unused;
 
 	if (!node || node->kind != NODE_SCALAR || node_is_null(node))
 		return NULL;
-	if (!is_text && json_read(node->text, &json_limits_default, &it->mem, &value, &unused) == 0)
+	if (!is_text && (value = json_parse(node->text, &it->mem)))
 		return value;
-	return json_read(json_quote(node->text, &it->mem), &json_limits_default, &it->mem, &value,
-			 &unused) == 0
-		       ? value
-		       : NULL;
+	return json_parse(json_quote(node->text, &it->mem), &it->mem);
 }
 
 static void add_choice(struct description *it, const struct schema_view *view,

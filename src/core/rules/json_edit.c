@@ -51,13 +51,10 @@ static bool has_alias(const struct json_value *object, struct str name)
 bool json_slot_find(struct str text, struct str pointer, struct arena *mem,
 		    struct json_slot *out_slot)
 {
-	struct json_value *root;
-	const struct json_value *value;
-	struct json_error unused;
+	const struct json_value *value = json_parse(text, mem);
 
-	if (json_read(text, &json_limits_default, mem, &root, &unused) != 0)
+	if (!value)
 		return false;
-	value = root;
 	while (pointer.len && value->type != JSON_NULL && value->type != JSON_STRING) {
 		struct str rest = pointer, name = json_pointer_take(&rest, mem);
 		const struct json_value *next =

@@ -145,10 +145,9 @@ bool request_marker_read(struct str stored, const struct operation_id *id, struc
 			 struct request_marker *out_marker)
 {
 	struct request_marker marker;
-	struct json_value *object;
-	struct json_error unused;
+	struct json_value *object = json_parse(stored, mem);
 
-	if (json_read(stored, &json_limits_default, mem, &object, &unused) != 0)
+	if (!object)
 		return false;
 	marker.rule = (struct rule_marker){
 		.at = json_member_str(object, "at"),

@@ -108,15 +108,13 @@ static bool is_typed_placeholder(const struct conversion *c, struct str text)
 static void write_scalar(struct conversion *c, const struct json_value *value)
 {
 	struct json_value *parsed;
-	struct json_error unused;
 	struct query_pair pair;
 	struct str text;
 
 	if (!query_pair_next(&c->pairs, &pair) || text_unescape_all(pair.value, c->mem, &text) != 0)
 		c->out.is_spoiled = true;
 	else if ((value->type != JSON_STRING || is_typed_placeholder(c, value->string)) &&
-		 json_read(text, &json_limits_default, c->mem, &parsed, &unused) == 0 &&
-		 parsed->type < JSON_STRING)
+		 (parsed = json_parse(text, c->mem)) && parsed->type < JSON_STRING)
 		json_raw(&c->json, text);
 	else
 		json_string(&c->json, text);

@@ -38,17 +38,9 @@ struct str judge_words(const struct target_answer *answer, struct arena *mem)
 	return words.at ? words : STR("a response");
 }
 
-static struct json_value *read(struct str text, struct arena *mem)
-{
-	struct json_value *value;
-	struct json_error error;
-
-	return json_read(text, &json_limits_default, mem, &value, &error) == 0 ? value : NULL;
-}
-
 struct str judge_id(const struct target_answer *answer, struct str pointer, struct arena *mem)
 {
-	const struct json_value *body = read(answer->body, mem);
+	const struct json_value *body = json_parse(answer->body, mem);
 	const struct json_value *found = body ? json_at(body, pointer) : NULL;
 	struct str text = STR("");
 
@@ -68,8 +60,8 @@ static bool same_body(struct str a, struct str b, struct arena *mem)
 
 	if (str_equal(a, b))
 		return true;
-	value_a = read(a, mem);
-	value_b = read(b, mem);
+	value_a = json_parse(a, mem);
+	value_b = json_parse(b, mem);
 	return value_a && value_b && json_canonical_str(value_a, mem, &text_a) == 0 &&
 	       json_canonical_str(value_b, mem, &text_b) == 0 && str_equal(text_a, text_b);
 }
@@ -101,7 +93,7 @@ const char *judge_difference(const struct target_answer *first, const struct tar
 bool judge_equals(struct str json, const struct scenario_pairs *equals, struct arena *mem,
 		  struct str *out_pointer)
 {
-	const struct json_value *value = read(json, mem);
+	const struct json_value *value = json_parse(json, mem);
 
 	*out_pointer = STR("");
 	for (size_t i = 0; value && i < equals->count; i++) {

@@ -62,13 +62,11 @@ static void check_changes(struct scenario_reading *reading)
 {
 	const struct scenario *scenario = reading->scenario;
 	struct json_value *body;
-	struct json_error error;
 
 	if (!scenario->change.count)
 		return;
 	if (!scenario->write.body.is_given ||
-	    json_read(scenario->write.body.text, &json_limits_default, reading->mem, &body,
-		      &error) != 0) {
+	    !(body = json_parse(scenario->write.body.text, reading->mem))) {
 		report_add(reading->report, place_of(reading, "change"),
 			   "remove change, or give the write a JSON body",
 			   "change requires a JSON body");

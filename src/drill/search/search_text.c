@@ -124,12 +124,10 @@ static void write_graphql(struct translation *it, struct str document,
 static const char *write_body(struct translation *it, struct str text, bool is_post)
 {
 	struct graphql_mutation *mutation = NULL;
-	struct json_value *body, *variables;
-	struct json_error unused;
+	struct json_value *body = json_parse(text, it->mem), *variables;
 	struct str query;
 
-	if (json_read(text, &json_limits_default, it->mem, &body, &unused) != 0 ||
-	    body->type != JSON_OBJECT)
+	if (!body || body->type != JSON_OBJECT)
 		return "it must end with a JSON object that has each placeholder in quotes, even "
 		       "for a number, as in {\"ref\": \"{ref}\"}";
 	if (graphql_list_mutations(body, it->mem, &mutation) == 0 && mutation)

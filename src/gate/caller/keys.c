@@ -63,11 +63,9 @@ static int take_document(struct gate *gate, const struct store_document *documen
 
 static void take_uses(struct gate *gate, struct str text, struct arena *mem)
 {
-	struct json_value *uses;
-	struct json_error error;
+	struct json_value *uses = json_parse(text, mem);
 
-	if (json_read(text, &json_limits_default, mem, &uses, &error) != 0 ||
-	    uses->type != JSON_OBJECT)
+	if (!uses || uses->type != JSON_OBJECT)
 		return;
 	for (size_t i = 0; i < uses->object.count; i++) {
 		const struct json_member *use = &uses->object.members[i];

@@ -204,14 +204,13 @@ static bool stripe_error_add(int status, struct str body, struct buf *out)
 {
 	struct json_value *document;
 	struct json_writer json;
-	struct json_error unused;
 	struct arena mem;
-	bool is_parsed, is_needed;
+	bool is_needed;
 
 	arena_init(&mem, PARSE_FIXED_MEMORY + PARSE_MEMORY_PER_BYTE * body.len);
-	is_parsed = json_read(body, &json_limits_default, &mem, &document, &unused) == 0;
+	document = json_parse(body, &mem);
 	/* JavaScript accepts objects that our parser rejects, such as those with duplicate keys. */
-	is_needed = is_parsed ? !has_error(document) : str_starts_with(body, STR("{"));
+	is_needed = document ? !has_error(document) : str_starts_with(body, STR("{"));
 	if (is_needed) {
 		json_writer_init(&json, out);
 		json_open_object(&json);

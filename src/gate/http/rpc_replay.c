@@ -24,13 +24,11 @@ void http_face_adapt_replay(struct request *request)
 	struct request_result *result = &request->result;
 	struct str body, id, headers;
 	struct json_value *response;
-	struct json_error unused;
 
 	if (!request->rpc_id.len || !result->is_replay ||
 	    !forward_decode(result->headers, result->body, request->policy.max_response,
 			    request->mem, &body) ||
-	    json_read(body, &json_limits_default, request->mem, &response, &unused) != 0 ||
-	    !json_member(response, STR("id")))
+	    !(response = json_parse(body, request->mem)) || !json_member(response, STR("id")))
 		return;
 	id = json_source_of(body, json_member(response, STR("id")));
 	body = arena_printf(request->mem, "%.*s%.*s%.*s", (int)(id.at - body.at), body.at,

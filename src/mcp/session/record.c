@@ -68,13 +68,10 @@ static struct recording *begin_compared(struct mcp_call *call, struct recorded_w
 	struct payload payload = {.body = SPAN_AT(call->message.params, "arguments")};
 	struct report_item line = {.place = write.place};
 	struct recording *recording;
-	struct json_value *json;
-	struct json_error unused;
 	struct arena mem;
 
 	arena_init(&mem, write.policy->settings->limits.request_memory);
-	if (json_read(payload.body, &json_limits_default, &mem, &json, &unused) == 0)
-		payload.json = json;
+	payload.json = json_parse(payload.body, &mem);
 	write.payload = &payload;
 	write.server = str_from(hello->is_nameless ? "" : hello->name);
 	if (!write.run) {

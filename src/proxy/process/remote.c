@@ -327,14 +327,13 @@ static bool read_ca(struct str pem, struct buf *out)
 
 const char *remote_read_setup(struct str body, struct remote *remote, struct run_shared *run)
 {
-	struct json_value *setup = NULL;
 	const char *wrong = NOT_A_LISTENER;
-	struct json_error unused;
 	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = SETUP_MEMORY};
+	struct json_value *setup = json_parse(body, &mem);
 
 	if (!remote->has_answered)
 		buf_init(&remote->ca, REMOTE_BODY_MAX);
-	if (json_read(body, &json_limits_default, &mem, &setup, &unused) == 0)
+	if (setup)
 		wrong = read_hosts(json_member(setup, STR("hosts")), run, remote->is_intercepted);
 	if (!wrong)
 		wrong = read_hosts(json_member(setup, STR("tunnel")), run, NULL);
