@@ -7,8 +7,8 @@
  */
 #include "attach/client.h"
 
+#include "attach/control.h"
 #include "attach/remembered.h"
-#include "attach/start_wait.h"
 #include "attach/upgrade.h"
 #include "base/env.h"
 #include "base/exec.h"
@@ -25,6 +25,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -154,6 +155,110 @@ static enum attach_status check_file(struct attach_client *attach, const struct 
 			"or delete %s/" ATTACH_FILE " to use the defaults",
 			with->config, strerror(errno), attach->data);
 	return ATTACH_OK;
+}
+
+/*
+ * How long a command waits for a background gateway to start.
+ *
+ * That is ATTACH_MS, but a large store can take longer to migrate. The gateway answers nothing
+ * until then, so its log shows the progress, also to a command that did not start it.
+ */
+
+enum { START_WAIT_POLL_MS = 1000 };
+
+struct start_wait {
+	int directory;			  /* the data directory */
+	const char *log;		  /* the name of the log in it */
+	void (*notify)(const char *text); /* gets the progress; or NULL */
+	int64_t began_ms, polled_ms, until_ms;
+	int shown_percent; /* -1 before the first notice */
+};
+
+enum {
+	MIGRATION_MS_MAX = 30 * 60 * 1000, /* as TimeoutStartSec of the systemd unit */
+	TAIL_SIZE = 256,
+	NOT_MIGRATING = -1,
+};
+
+static int read_percent(const struct start_wait *wait);
+static void show(struct start_wait *wait, int percent);
+
+/* Whether to give up. Call it at least every START_WAIT_POLL_MS. */
+static bool start_wait_is_over(struct start_wait *wait)
+{
+	int64_t now_ms = env_monotonic_ms(&env_machine);
+
+	if (now_ms - wait->polled_ms >= START_WAIT_POLL_MS &&
+	    now_ms - wait->began_ms < MIGRATION_MS_MAX) {
+		int percent = read_percent(wait);
+
+		wait->polled_ms = now_ms;
+		if (percent != NOT_MIGRATING) {
+			start_wait_renew(wait);
+			show(wait, percent);
+		}
+	}
+	return now_ms >= wait->until_ms;
+}
+
+static struct start_wait start_wait_begin(int directory, const char *log,
+					  void (*notify)(const char *))
+{
+	int64_t now_ms = env_monotonic_ms(&env_machine);
+
+	return (struct start_wait){.directory = directory,
+				   .log = log,
+				   .notify = notify,
+				   .began_ms = now_ms,
+				   .polled_ms = now_ms,
+				   .until_ms = now_ms + ATTACH_MS,
+				   .shown_percent = NOT_MIGRATING};
+}
+
+/* Allows ATTACH_MS from now. */
+static void start_wait_renew(struct start_wait *wait)
+{
+	wait->until_ms = env_monotonic_ms(&env_machine) + ATTACH_MS;
+}
+
+/* Points into `tail`. Empty if the log cannot be read. */
+static const char *read_last_line(const struct start_wait *wait, char tail[TAIL_SIZE])
+{
+	int fd = openat(wait->directory, wait->log, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	const char *newline;
+	ssize_t len;
+	off_t size;
+
+	if (fd < 0)
+		return "";
+	size = lseek(fd, 0, SEEK_END);
+	len = pread(fd, tail, TAIL_SIZE, MAX(size - TAIL_SIZE, 0));
+	close(fd);
+	tail[len > 0 ? len - 1 : 0] = '\0';
+	newline = strrchr(tail, '\n');
+	return newline ? newline + 1 : tail;
+}
+
+/* See ledger_log_migration(). */
+static int read_percent(const struct start_wait *wait)
+{
+	static const char name[] = "\"percent\":";
+	char tail[TAIL_SIZE];
+	const char *event = strstr(read_last_line(wait, tail), "\"event\":\"store_migrating\"");
+	const char *member = event ? strstr(event, name) : NULL;
+
+	return member ? (int)strtol(member + strlen(name), NULL, 10) : NOT_MIGRATING;
+}
+
+static void show(struct start_wait *wait, int percent)
+{
+	char text[80];
+
+	if (!wait->notify || percent == wait->shown_percent)
+		return;
+	wait->shown_percent = percent;
+	snprintf(text, sizeof(text), "waiting while the gateway migrates its store: %d%%", percent);
+	wait->notify(text);
 }
 
 static bool await_report(int report, struct start_wait *wait)

@@ -6,5 +6,4 @@ sources += files(
   'record.c',
   'remembered.c',
   'settings.c',
-  'start_wait.c',
   'upgrade.c')

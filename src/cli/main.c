@@ -6,7 +6,6 @@
  */
 #include "cli/command.h"
 #include "cli/local_gateway.h"
-#include "cli/openssl_config.h"
 #include "cli/serve/container.h"
 #include "commit.h"
 #include "mcp/process/supervisor.h"
@@ -15,10 +14,13 @@
 #include <fcntl.h>
 #include <libpq-fe.h>
 #include <openssl/crypto.h>
+#include <openssl/err.h>
+#include <openssl/ssl.h>
 #include <sodium.h>
 #include <sqlite3.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/auxv.h>
 #include <unistd.h>
 #include <uv.h>
 #include <yaml.h>
@@ -120,6 +122,41 @@ static bool standard_files_are_open(void)
 	if (fd >= 0)
 		close(fd);
 	return fd >= 0;
+}
+
+/*
+ * Decides which configuration file OpenSSL reads.
+ *
+ * The system's openssl.cnf is written for the system's OpenSSL. The copy in a static program may
+ * not know its options and cannot load its providers, and would then refuse every connection. So a
+ * static program reads only the file in OPENSSL_CONF, and only if TLS works with it.
+ */
+
+static bool is_usable(const char *file)
+{
+	OSSL_LIB_CTX *trial = OSSL_LIB_CTX_new();
+	SSL_CTX *tls = NULL;
+	bool is_working;
+
+	if (trial && OSSL_LIB_CTX_load_config(trial, file))
+		tls = SSL_CTX_new_ex(trial, NULL, TLS_method());
+	is_working = tls != NULL;
+	SSL_CTX_free(tls);
+	OSSL_LIB_CTX_free(trial);
+	return is_working;
+}
+
+/* Call it before anything else uses OpenSSL. It may print a warning. */
+static void openssl_config_choose(void)
+{
+	const char *file = getenv("OPENSSL_CONF");
+
+	if (getauxval(AT_BASE)) /* the address of the dynamic loader */
+		return;
+	OPENSSL_init_crypto(OPENSSL_INIT_NO_LOAD_CONFIG, NULL);
+	if (file && *file && !(is_usable(file) && OSSL_LIB_CTX_load_config(NULL, file)))
+		command_message("ignoring OPENSSL_CONF: the built-in OpenSSL cannot use %s", file);
+	ERR_clear_error();
 }
 
 int main(int count, char **words)

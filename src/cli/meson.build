@@ -4,7 +4,6 @@ cli_sources = files(
   'data_place.c',
   'found_file.c',
   'local_gateway.c',
-  'openssl_config.c',
   'serve_store.c',
   'suggest.c')
 

@@ -1,7 +1,6 @@
 # In layer order: each part may include headers only from the parts above it.
 sources += files(
   'choices.c',
-  'folder.c',
   'interrupt.c')
 
 subdir('report')

@@ -21,8 +21,7 @@ sources += files(
   'tool_lists.c',
   'trailers.c',
   'tunnel.c',
-  'waiting.c',
-  'well_known.c')
+  'waiting.c')
 
 subdir('stored_v1')
 subdir('credential')

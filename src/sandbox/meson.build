@@ -4,7 +4,6 @@ sources += files(
   'deployments.c',
   'effects.c',
   'faults.c',
-  'query.c',
   'sandbox.c',
   'sandbox_main.c',
   'shelf.c')

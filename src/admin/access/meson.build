@@ -2,5 +2,4 @@ sources += files(
   'api_caller.c',
   'api_keys.c',
   'api_session.c',
-  'key_wish.c',
-  'shared_session.c')
+  'key_wish.c')

@@ -243,10 +243,6 @@ void api_dismiss(struct api_call *call);
 void api_list_locks(struct api_call *call);
 
 void api_list_runs(struct api_call *call);
-/* Updates a line of a run's report from call->command, the find of its write. False: it is settled.
- */
-bool api_review_line(struct api_call *call, struct json_value *line, struct str run,
-		     bool has_ended);
 
 void api_list_budgets(struct api_call *call);
 void api_list_caps(struct api_call *call);

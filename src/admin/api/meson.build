@@ -23,6 +23,5 @@ sources += files(
   'decision.c',
   'filter.c',
   'locks_json.c',
-  'run_attention.c',
   'search.c',
   'supplied_response.c')

@@ -4,5 +4,4 @@ cli_sources += files(
   'cmd_console.c',
   'cmd_key.c',
   'cmd_secret.c',
-  'cmd_status.c',
-  'status_rules.c')
+  'cmd_status.c')

@@ -11,12 +11,13 @@
 #include "cli/serve/cmd_run.h"
 #include "cli/serve/run_summary.h"
 #include "drill/command/recovered.h"
-#include "drill/folder.h"
 #include "drill/wire/shell.h"
 #include "proxy/process/procfs.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <ftw.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
@@ -248,6 +249,28 @@ static void start_once(struct supervisor *it)
 	else
 		note_ending(it, was_running);
 	await_quiet(it);
+}
+
+/*
+ * Removing a folder that a drill has made.
+ *
+ * Can fail: somebody still writes into it, or it is not ours. What is gone by then stays gone.
+ */
+
+enum { FILES_MAX = 16 }; /* descriptors that are open at once */
+
+static int remove_one(const char *path, const struct stat *stat, int kind, struct FTW *walk)
+{
+	(void)stat;
+	(void)kind;
+	(void)walk;
+	return remove(path);
+}
+
+/* With all that is in it, on its own file system; links are not followed. 0, or -1 with errno. */
+static int folder_remove(const char *path)
+{
+	return nftw(path, remove_one, FILES_MAX, FTW_DEPTH | FTW_PHYS | FTW_MOUNT);
 }
 
 static void supervise(const struct drill_run *drill, struct trace *trace)

@@ -7,6 +7,5 @@ cli_sources += files(
   'profile_offer.c',
   'reach.c',
   'rules.c',
-  'tool_effect.c',
   'tool_file.c',
 )

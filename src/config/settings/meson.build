@@ -1,6 +1,5 @@
 sources += files(
   'actions.c',
-  'currency_digits.c',
   'draft_index.c',
   'empty_sections.c',
   'example.c',

@@ -78,7 +78,7 @@ struct setting {
 	const char *example;	   /* shown where there is no default */
 	const char *help;	   /* sentences */
 	bool needs_restart;
-	bool is_harmless; /* see trust/harmless.c */
+	bool is_harmless; /* see trust/trust.c */
 	bool is_required;
 	bool is_for_routes; /* not required of an action with `tool` */
 };
@@ -357,8 +357,6 @@ int read_route(struct reading *reading, const struct setting *setting, const str
 	       struct str *out_method, struct route *out_route);
 int read_routes(struct reading *reading, const struct setting *setting, struct route_list *member,
 		const struct node *list);
-int read_currency_digits(struct reading *reading, const struct setting *setting,
-			 struct currency_digits *member, const struct node *map);
 
 /* Of the kinds that only actions and fields have. 0 or FAIL_MEMORY. */
 int value_read_of_action(struct reading *reading, const struct setting *setting, void *member,

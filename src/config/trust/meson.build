@@ -1,3 +1,2 @@
 sources += files(
-  'harmless.c',
   'trust.c')

@@ -1,7 +1,6 @@
 sources += files(
   'advice.c',
   'describe.c',
-  'difference.c',
   'recovered.c',
   'routes.c',
   'shape.c',

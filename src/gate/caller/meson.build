@@ -10,7 +10,6 @@ sources += files(
   'header_check.c',
   'header_roles.c',
   'issuer.c',
-  'key_purge.c',
   'keys.c',
   'mesh_identity.c',
   'names.c',

@@ -2,7 +2,6 @@ sources += files(
   'claim_result.c',
   'withholding.c',
   'confirm/confirm.c',
-  'confirm/listed_write.c',
   'declared/call_owners.c',
   'declared/conflict.c',
   'declared/delivery.c',

@@ -16,7 +16,4 @@ extern const struct face http_face;
 void http_face_answer(struct request *request);
 extern const struct face_stream http_face_stream;
 
-/* A JSON-RPC client accepts only a response with its own `id`, so a replay gets that one. */
-void http_face_adapt_replay(struct request *request);
-
 #endif

@@ -5,7 +5,6 @@ sources += files(
   'face_response.c',
   'http_sender.c',
   'links.c',
-  'named_route.c',
   'pass.c',
   'pass_admission.c',
   'pass_record.c',
@@ -14,7 +13,6 @@ sources += files(
   'problem_protocol.c',
   'problem_response.c',
   'request_line.c',
-  'rpc_replay.c',
   'status.c',
   'stored_v1/pass_hold.c',
   'trace.c')

@@ -1,4 +1,3 @@
 sources += files(
   'body.c',
-  'preview.c',
-  'search.c')
+  'preview.c')

@@ -7,7 +7,6 @@ sources += files(
   'pass_report.c',
   'recorder.c',
   'rejection.c',
-  'remote_report.c',
   'replay_text.c',
   'report_place.c',
   'report_text.c',

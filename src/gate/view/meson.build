@@ -7,6 +7,5 @@ sources += files(
   'operation_json.c',
   'pending_json.c',
   'reference_warning.c',
-  'repeats_json.c',
   'summary.c',
   'value_summary.c')

@@ -8,7 +8,8 @@
 #include "core/name_words.h"
 #include "mcp/install/conversion.h"
 #include "mcp/install/host_settings.h"
-#include "mcp/protocol/confirm_name.h"
+
+#include <stdio.h>
 
 /* The space after the bracket shows that the entry had no `args`, as opposed to an empty one. */
 #define ADDED_ARGS_OPEN "[ \""
@@ -247,6 +248,26 @@ static bool has_added_args(const struct editing *editing, const struct server *s
 	       str_starts_with(editing_slice(editing, args->begin, args->end),
 			       STR(ADDED_ARGS_OPEN)) &&
 	       editing_is_separator(editing, command->end, args->key_begin);
+}
+
+/*
+ * The name of the confirmation tool, which releases up to 0.10.0 added to hosts' tool filters.
+ * Hosts' files contain these names, so the digest must never change.
+ */
+
+enum { CONFIRM_NAME_SIZE = sizeof("counterfoil_confirm_01234567"), DIGEST_BYTES = 4 };
+
+/* `name` must be empty, and `text` is the name of the server. */
+static void confirm_name_derive(char name[CONFIRM_NAME_SIZE], struct str text)
+{
+	char digest[2 * DIGEST_BYTES + 1] = "";
+	struct hasher hasher = hasher_of(str_from(name));
+	struct hash hash;
+
+	hasher_add_part(&hasher, text);
+	hasher_end(&hasher, &hash);
+	hex_write(hash.bytes, DIGEST_BYTES, digest);
+	snprintf(name, CONFIRM_NAME_SIZE, "counterfoil_confirm_%s", digest);
 }
 
 /* Releases up to 0.10.0 appended a tool of their own to each filter. */

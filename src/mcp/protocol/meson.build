@@ -1,5 +1,4 @@
 sources += files(
-  'confirm_name.c',
   'events.c',
   'headers.c',
   'message.c',

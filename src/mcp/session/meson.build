@@ -1,5 +1,4 @@
 sources += files(
-  'bridge.c',
   'buffers.c',
   'bypass.c',
   'catalog.c',

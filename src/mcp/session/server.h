@@ -70,9 +70,6 @@ void mcp_rpc_write(struct mcp_rpc *rpc, struct str line);
 void mcp_rpc_await_stop(struct mcp_rpc *rpc);
 void mcp_rpc_finish(struct mcp_rpc *rpc, enum sending sending, const struct mcp_message *response);
 void mcp_rpc_fail(struct mcp_rpc *rpc, enum sending sending, const char *failure);
-/* bridge.c: fails the request if its remote server never ran it. Else it may edit `response`. */
-bool mcp_bridge_fail_unsent(struct mcp_rpc *rpc, struct editor *editor,
-			    struct mcp_message *response);
 /* Stops waiting, without `done`, and withdraws it if it is unsent. Fine if it is not pending. */
 void mcp_rpc_drop(struct mcp_rpc *rpc);
 /* Whether its response may be dropped when memory is short: never that of a write. */
