@@ -109,7 +109,7 @@ static void hash_whose(struct str account, struct str token, struct hash *out_ha
 /* One that is not told leaves the one before as it is, as in the store. 0, FAIL_MEMORY. */
 static int take_text(struct told_text *told, const struct json_value *value, const char *name)
 {
-	struct str text = audit_member(value, name);
+	struct str text = json_member_str(value, name);
 	char *copy;
 
 	if (!text.len)
@@ -125,13 +125,14 @@ static int take_text(struct told_text *told, const struct json_value *value, con
 
 static int take_in(struct told *told, const struct json_value *value)
 {
-	struct str digest = audit_member(value, "digest");
+	struct str digest = json_member_str(value, "digest");
 	int64_t status = json_member_integer(value, "status", 0);
 	int r;
 
-	(void)hex_read(audit_member(value, "fingerprint"), told->fingerprint.bytes, HASH_SIZE);
-	hash_whose(audit_member(value, "account"), audit_member(value, "token"), &told->whose);
-	if (operation_state_from(audit_member(value, "to"), &told->state)) {
+	(void)hex_read(json_member_str(value, "fingerprint"), told->fingerprint.bytes, HASH_SIZE);
+	hash_whose(json_member_str(value, "account"), json_member_str(value, "token"),
+		   &told->whose);
+	if (operation_state_from(json_member_str(value, "to"), &told->state)) {
 		told->epoch = (uint32_t)json_member_integer(value, "epoch", 0);
 		told->status = 0;
 	}
@@ -149,7 +150,7 @@ static int replay(void *state, const struct audit_record *record)
 	int r;
 
 	if (!record->value || record->entry.type == ENTRY_ADMINISTRATION ||
-	    !operation_id_read(audit_member(record->value, "operation"), &id))
+	    !operation_id_read(json_member_str(record->value, "operation"), &id))
 		return 0;
 	r = make_room(all);
 	if (r != 0)

@@ -32,13 +32,6 @@ struct reader {
 	struct arena mem;
 };
 
-struct str audit_member(const struct json_value *value, const char *name)
-{
-	const struct json_value *member = value ? json_member(value, str_from(name)) : NULL;
-
-	return member && member->type == JSON_STRING ? member->string : STR("");
-}
-
 /* As far as it is published, or as bundles are read beyond that. */
 static void set_size(struct reader *reader, uint64_t published)
 {

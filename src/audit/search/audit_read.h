@@ -48,7 +48,4 @@ struct audit_reading {
 /* 0; what on_record returned; else < 0, with `why` unless memory ran out. */
 int audit_read(struct audit_reading *reading);
 
-/* A member that is a text; empty where there is none. */
-struct str audit_member(const struct json_value *value, const char *name);
-
 #endif

@@ -288,7 +288,7 @@ int audit_erase_here(const struct data_place *place, uint32_t epoch, bool prunes
 
 static int offer_id(void *search, const struct audit_record *record)
 {
-	short_id_offer(search, audit_member(record->value, "operation"));
+	short_id_offer(search, json_member_str(record->value, "operation"));
 	return 0;
 }
 

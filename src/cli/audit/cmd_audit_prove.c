@@ -49,9 +49,10 @@ struct proving {
 static int collect(void *state, const struct audit_record *record)
 {
 	struct proving *proving = state;
-	bool is_wanted = proving->operation[0] ? str_equal(audit_member(record->value, "operation"),
-							   str_from(proving->operation))
-					       : record->entry.seq == proving->index;
+	bool is_wanted = proving->operation[0]
+				 ? str_equal(json_member_str(record->value, "operation"),
+					     str_from(proving->operation))
+				 : record->entry.seq == proving->index;
 	char *copy;
 
 	if (!is_wanted)

@@ -117,7 +117,7 @@ static bool has_event(struct told *told, const struct json_value *value, struct 
 
 static bool is_any_or(struct str wanted, const struct json_value *value, const char *name)
 {
-	return !wanted.len || str_equal(wanted, audit_member(value, name));
+	return !wanted.len || str_equal(wanted, json_member_str(value, name));
 }
 
 /* Who asked for it, or answered. */
@@ -211,7 +211,7 @@ static void append_events(struct show *show, const struct json_value *value, enu
 
 static void append_move(struct show *show, const struct json_value *value)
 {
-	struct str from = audit_member(value, "from"), to = audit_member(value, "to");
+	struct str from = json_member_str(value, "from"), to = json_member_str(value, "to");
 
 	if (!to.len)
 		return;
@@ -261,13 +261,13 @@ static void append_text(struct show *show, const struct audit_record *record, co
 	}
 	append_events(show, value, record->entry.type);
 	buf_append_str(&show->line, STR("  "));
-	terminal_append(&show->line, audit_member(value, "operation"));
+	terminal_append(&show->line, json_member_str(value, "operation"));
 	append_move(show, value);
 	buf_append_str(&show->line, STR("  "));
-	terminal_append(&show->line, audit_member(value, "method"));
+	terminal_append(&show->line, json_member_str(value, "method"));
 	buf_append_byte(&show->line, ' ');
 	terminal_append(&show->line,
-			path_mask(audit_member(value, "path"), &(struct masked_path){0}));
+			path_mask(json_member_str(value, "path"), &(struct masked_path){0}));
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
 		append_member(show, value, names[i][0], names[i][1]);
 }

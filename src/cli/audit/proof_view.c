@@ -31,18 +31,18 @@ static void add_item(void *state, const struct json_value *item)
 	const struct json_value *events = op_member(entry, "events");
 	struct story *story = state;
 	struct buf *out = &story->text;
-	struct str reference = audit_member(entry, "reference");
-	struct str other_key = audit_member(entry, "request_token");
+	struct str reference = json_member_str(entry, "reference");
+	struct str other_key = json_member_str(entry, "request_token");
 
 	if (op_member(item, "summary")) {
 		buf_append_byte(out, '\n');
-		op_append_fact(out, "Operation", audit_member(entry, "operation"));
+		op_append_fact(out, "Operation", json_member_str(entry, "operation"));
 		op_view_summary(op_member(item, "summary"), &story->mem, out);
 	}
 	buf_append_str(out, STR("  "));
-	terminal_append(out, audit_member(item, "time"));
+	terminal_append(out, json_member_str(item, "time"));
 	buf_append_str(out, STR("  "));
-	terminal_append(out, audit_member(entry, "operation"));
+	terminal_append(out, json_member_str(entry, "operation"));
 	for (size_t i = 0; i < op_count(events); i++) {
 		buf_append_str(out, i ? STR(", ") : STR("  "));
 		if (events->array.items[i]->type == JSON_STRING)
@@ -56,9 +56,10 @@ static void add_item(void *state, const struct json_value *item)
 	    (op_member(entry, "credential") && !op_is(entry, "by", "caller"))) {
 		buf_append_str(out, STR("  by "));
 		terminal_append(
-			out, audit_member(entry, op_member(entry, "answerer") ? "answerer" : "by"));
+			out,
+			json_member_str(entry, op_member(entry, "answerer") ? "answerer" : "by"));
 		buf_append_str(out, op_member(entry, "reason") ? STR(": ") : STR(""));
-		terminal_append(out, audit_member(entry, "reason"));
+		terminal_append(out, json_member_str(entry, "reason"));
 	}
 	buf_append_byte(out, '\n');
 }

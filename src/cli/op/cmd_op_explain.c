@@ -189,7 +189,7 @@ static int find_by(struct inquiry *inquiry, bool in_log, struct str value)
 	int r = search(inquiry, in_log, "search", value, &found);
 
 	for (size_t i = found.array.count; r == EXIT_DONE && i-- > 0;) {
-		struct str id = audit_member(found.array.items[i], in_log ? "operation" : "id");
+		struct str id = json_member_str(found.array.items[i], in_log ? "operation" : "id");
 
 		r = id.len ? add_match(inquiry, id, false)
 			   : append(&inquiry->rejected, found.array.items[i], &inquiry->client.mem);
@@ -235,8 +235,8 @@ static int find_in_responses(struct inquiry *inquiry, struct str query)
 			r = add_match(inquiry, ids->array.items[i]->string, is_mention);
 		coverage->read_count += op_member_number(page, "read");
 		coverage->unreadable_count += op_member_number(page, "unreadable");
-		cursor = audit_member(page, "next");
-		coverage->responses_back_to = audit_member(page, "back_to");
+		cursor = json_member_str(page, "next");
+		coverage->responses_back_to = json_member_str(page, "back_to");
 	} while (r == EXIT_DONE && cursor.len && reads_all);
 	coverage->has_read_responses = true;
 	coverage->has_older_responses |= cursor.len > 0;
@@ -265,7 +265,7 @@ static int find_marked(struct inquiry *inquiry, const struct match *match)
 /* A duplicate has its own key and reference, so only its fingerprint leads to it. */
 static int find_identical(struct inquiry *inquiry, const struct match *match)
 {
-	struct str fingerprint = audit_member(match->stored, "fingerprint"), cursor = STR("");
+	struct str fingerprint = json_member_str(match->stored, "fingerprint"), cursor = STR("");
 	struct json_value *identical = &inquiry->coverage.identical;
 	struct admin_client *client = &inquiry->client;
 	int r, pages = 0;
@@ -283,7 +283,7 @@ static int find_identical(struct inquiry *inquiry, const struct match *match)
 			struct json_value *other = page->array.items[i];
 
 			if (explain_is_same_request(other, match->stored) &&
-			    !str_equal(audit_member(other, "id"), match->id))
+			    !str_equal(json_member_str(other, "id"), match->id))
 				r = append(identical, other, &client->mem);
 		}
 		cursor = op_member_text(client->json, "next", &client->mem);
@@ -299,7 +299,7 @@ static bool is_named_by(const struct match *match, struct str query)
 	static const char *const names[] = {"id", "token", "reference", "downstream_key"};
 
 	for (size_t i = 0; match->stored && i < sizeof(names) / sizeof(names[0]); i++) {
-		if (str_equal_nocase(query, audit_member(match->stored, names[i])))
+		if (str_equal_nocase(query, json_member_str(match->stored, names[i])))
 			return true;
 	}
 	return !match->stored;
@@ -467,7 +467,7 @@ static bool write_private(const char *path, struct str bytes)
 
 static int write_proof(struct inquiry *inquiry, const char *path)
 {
-	struct str vkey = audit_member(op_member(inquiry->log, "checkpoint"), "vkey");
+	struct str vkey = json_member_str(op_member(inquiry->log, "checkpoint"), "vkey");
 	struct note_verifier verifier;
 	int r = EXIT_NOT_SO;
 	struct evidence_report report = {0};

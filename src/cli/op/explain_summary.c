@@ -16,7 +16,7 @@ void explain_coverage_write(const struct explain_coverage *coverage, struct json
 {
 	if (coverage->searched) {
 		json_put_object(json, "searched");
-		json_put_text(json, "oldest", audit_member(coverage->searched, "oldest"));
+		json_put_text(json, "oldest", json_member_str(coverage->searched, "oldest"));
 		json_put_integer(json, "retention_ms",
 				 op_member_number(coverage->searched, "retention_ms"));
 		json_close_object(json);
@@ -24,7 +24,8 @@ void explain_coverage_write(const struct explain_coverage *coverage, struct json
 	if (coverage->identical.type == JSON_ARRAY) {
 		json_put_array(json, "identical");
 		for (size_t i = 0; i < op_count(&coverage->identical); i++)
-			json_string(json, audit_member(coverage->identical.array.items[i], "id"));
+			json_string(json,
+				    json_member_str(coverage->identical.array.items[i], "id"));
 		json_close_array(json);
 		json_put_boolean(json, "identical_partial", coverage->has_older_operations);
 	}
@@ -39,7 +40,7 @@ void explain_coverage_write(const struct explain_coverage *coverage, struct json
 
 static bool have_same(const struct json_value *a, const struct json_value *b, const char *name)
 {
-	return str_equal(audit_member(a, name), audit_member(b, name));
+	return str_equal(json_member_str(a, name), json_member_str(b, name));
 }
 
 bool explain_is_same_request(const struct json_value *one, const struct json_value *other)
@@ -51,9 +52,9 @@ bool explain_is_same_request(const struct json_value *one, const struct json_val
 /* A PUT or DELETE without an action is idempotent by default. A duplicate mark overrides both. */
 static bool is_idempotent(const struct json_value *operation)
 {
-	struct str method = audit_member(operation, "method");
+	struct str method = json_member_str(operation, "method");
 	bool is_by_default = (str_equal(method, STR("PUT")) || str_equal(method, STR("DELETE"))) &&
-			     !audit_member(operation, "action").len;
+			     !json_member_str(operation, "action").len;
 
 	return (is_by_default || json_member(operation, STR("idempotent"))) &&
 	       !op_count(op_member(operation, "executed_twice"));
@@ -106,7 +107,7 @@ static void view_repeats(const struct json_value *operations, const struct json_
 
 		for (size_t n = 0; n < sizeof(names) / sizeof(names[0]); n++) {
 			buf_append_str(out, STR("  "));
-			terminal_append(out, audit_member(identical->array.items[i], names[n]));
+			terminal_append(out, json_member_str(identical->array.items[i], names[n]));
 		}
 		buf_append_byte(out, '\n');
 	}
@@ -138,7 +139,7 @@ static void view_totals(const struct json_value *operations, struct buf *out)
 /* An action's paths may differ in their parameters. A purged operation has no host. */
 static bool is_same_route(const struct json_value *one, const struct json_value *other)
 {
-	if (audit_member(one, "action").len && have_same(one, other, "action"))
+	if (json_member_str(one, "action").len && have_same(one, other, "action"))
 		return true;
 	return have_same(one, other, "method") && have_same(one, other, "path") &&
 	       (have_same(one, other, "host") || !op_member(one, "host") ||
@@ -301,7 +302,7 @@ void explain_screen(const struct json_value *operations, const struct explain_co
 		   "A search can miss a duplicate or an old write: see docs/guide/recovery.md\n");
 	if (is_whole_in_show)
 		buf_printf(out, "Details: counterfoil op show %.*s%s\n",
-			   STR_ARG(audit_member(only, "id")), options.at);
+			   STR_ARG(json_member_str(only, "id")), options.at);
 	else
 		buf_printf(out, "For details, add | less to this command.\n");
 	rows -= 3; /* the blank ones */

@@ -68,7 +68,8 @@ bool explanation_is_logged(const struct json_value *stored, const struct json_va
 		wanted--; /* inconclusive probes have no entry; decisions have a credential */
 	for (size_t i = 0; i < op_count(entries); i++)
 		has_request |= op_member_number(entries->array.items[i], "attempt") >= wanted;
-	return has_request && str_equal(audit_member(last, "to"), audit_member(stored, "state")) &&
+	return has_request &&
+	       str_equal(json_member_str(last, "to"), json_member_str(stored, "state")) &&
 	       op_member_number(last, "epoch") >= op_member_number(stored, "epoch") &&
 	       op_member_number(newest_with(&merge, "needed"), "given") >=
 		       op_member_number(op_member(stored, "approval"), "given");
@@ -122,7 +123,7 @@ static struct str write_logged_attempt(struct merge *merge, const struct sources
 			 (op_is(sources->began, "type", "claim") ||
 			  op_is(sources->began, "type", "send")),
 		.by = op_is(sources->began, "by", "caller") ? ACTOR_CALLER : ACTOR_OPERATOR,
-		.note = audit_member(sources->began, "note"),
+		.note = json_member_str(sources->began, "note"),
 	};
 	const char *field =
 		op_member(sources->ended, "outcome") || attempt.sends ? "outcome" : "to";
@@ -143,7 +144,7 @@ static struct str write_logged_attempt(struct merge *merge, const struct sources
 
 static void write_attempt(struct merge *merge, const struct sources *sources, bool is_first)
 {
-	struct str handling = audit_member(sources->stored, "handling");
+	struct str handling = json_member_str(sources->stored, "handling");
 
 	if (!sources->stored && !sources->began) {
 		merge->unlisted++;

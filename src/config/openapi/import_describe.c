@@ -119,15 +119,6 @@ static void add_pattern(struct description *it, const struct node *node, struct 
 static void describe_field(struct description *it, const struct node *schema,
 			   const struct schema_path *outer, int depth, struct action_field *field);
 
-static bool has_member(const struct action_field *object, struct str name)
-{
-	for (size_t i = 0; i < object->field_count; i++) {
-		if (str_equal(object->fields[i].name, name))
-			return true;
-	}
-	return false;
-}
-
 static void add_members(struct description *it, const struct schema_view *view,
 			const struct schema_path *path, int depth, struct action_field *object)
 {
@@ -147,7 +138,7 @@ static void add_members(struct description *it, const struct schema_view *view,
 		     key = key->next) {
 			struct action_field *member = &object->fields[object->field_count];
 
-			if (has_member(object, key->text))
+			if (action_field(object->fields, object->field_count, key->text))
 				continue;
 			member->name = key->text;
 			object->field_count++;

@@ -103,11 +103,6 @@ static void write_marker(const struct action_field *field, struct buf *out)
 		buf_append_byte(out, 'x');
 }
 
-static bool contains(struct str text, struct str part)
-{
-	return part.len && memmem(text.at, text.len, part.at, part.len);
-}
-
 static void write_string(struct making *making, const struct action_field *field)
 {
 	const uint64_t seed = UINT64_C(0x2545f4914f6cdd1d);
@@ -117,7 +112,7 @@ static void write_string(struct making *making, const struct action_field *field
 	if (is_fit(field, buf_str(&text)) ||
 	    (field->pattern && find_by_pattern(field, seed, &text))) {
 		json_string(&making->writer, buf_str(&text));
-		making->has_marker |= contains(buf_str(&text), MARKER);
+		making->has_marker |= str_contains(buf_str(&text), MARKER);
 	} else {
 		refuse(making, field, "text");
 	}
