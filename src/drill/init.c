@@ -42,10 +42,9 @@ static int unfit(const char *what, struct str text)
 
 int drill_init(const struct drill_init_options *options, FILE *in, FILE *out)
 {
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = MEMORY_MAX};
 	int r;
 
-	arena_init(&mem, MEMORY_MAX);
 	if (strncmp(options->url, "http://", 7) != 0 && strncmp(options->url, "https://", 8) != 0)
 		r = unfit("the API's URL must start with http:// or https://",
 			  str_from(options->url));
@@ -53,7 +52,6 @@ int drill_init(const struct drill_init_options *options, FILE *in, FILE *out)
 		r = from_description(options, out, &mem);
 	else
 		r = from_answers(options, in, out, &mem);
-	arena_fini(&mem);
 	return r;
 }
 
@@ -174,10 +172,8 @@ static int import(const char *openapi, const struct import_visitor *visitor,
 /* The sample with its marker as {marker}. */
 static struct str with_marker(struct str text, struct str marker, struct arena *mem)
 {
-	struct buf out;
-	struct str done;
+	[[gnu::cleanup(buf_fini)]] struct buf out = {.max = CONFIG_MAX};
 
-	buf_init(&out, CONFIG_MAX);
 	while (text.len) {
 		const char *at =
 			marker.len ? memmem(text.at, text.len, marker.at, marker.len) : NULL;
@@ -187,9 +183,7 @@ static struct str with_marker(struct str text, struct str marker, struct arena *
 			buf_append_str(&out, STR("{marker}"));
 		text = at ? str_from_index(text, (size_t)(at - text.at) + marker.len) : STR("");
 	}
-	done = arena_str(mem, buf_str(&out));
-	buf_fini(&out);
-	return done;
+	return arena_str(mem, buf_str(&out));
 }
 
 static int draft_action(const struct drill_init_options *options, const struct action *action,
@@ -273,13 +267,11 @@ static int from_description(const struct drill_init_options *options, FILE *out,
 static void put_quoted(FILE *out, const char *before, struct str text, const char *after)
 {
 	struct json_writer writer;
-	struct buf quoted;
+	[[gnu::cleanup(buf_fini)]] struct buf quoted = {.max = CONFIG_MAX};
 
-	buf_init(&quoted, CONFIG_MAX);
 	json_writer_init(&writer, &quoted);
 	json_string(&writer, text);
 	fprintf(out, "%s%.*s%s", before, STR_ARG(buf_str(&quoted)), after);
-	buf_fini(&quoted);
 }
 
 static void write_comments(FILE *out)

@@ -159,18 +159,16 @@ static void print_page(struct admin_client *client, bool is_first, bool is_last)
 	const struct json_value *keys = op_member(client->json, "keys");
 	/* Without tasks the label ends the line, as scripts may expect. */
 	bool has_task = !is_first || !is_last;
-	struct buf table;
+	[[gnu::cleanup(buf_fini)]] struct buf table = {.max = ADMIN_ANSWER_MAX};
 
 	for (size_t i = 0; keys && keys->type == JSON_ARRAY && i < keys->array.count; i++)
 		has_task |= json_member_str(keys->array.items[i], "task").len > 0;
-	buf_init(&table, ADMIN_ANSWER_MAX);
 	if (op_list_table(keys, columns, has_task ? COLUMNS : COLUMNS - 1, add_row, &client->mem,
 			  &table))
 		printf("%.*s",
 		       STR_ARG(is_first ? buf_str(&table) : str_after(buf_str(&table), STR("\n"))));
 	else if (is_first)
 		command_message("no API keys; create one with counterfoil key create");
-	buf_fini(&table);
 }
 
 /* The pages join into one {"keys": […]}. */
@@ -242,10 +240,10 @@ static void print_revoked(const struct command_call *call, struct admin_client *
 static int run_revoke(const struct command_call *call)
 {
 	struct json_writer json;
-	struct buf body, target;
+	[[gnu::cleanup(buf_fini)]] struct buf target = {.max = TARGET_MAX};
+	struct buf body;
 	int r;
 
-	buf_init(&target, TARGET_MAX);
 	buf_append_str(&target, STR("/api/keys/"));
 	text_append_encoded(&target, str_from(call->operands[0]));
 	buf_append_str(&target, STR("/revoke"));
@@ -259,7 +257,6 @@ static int run_revoke(const struct command_call *call)
 	} else {
 		r = admin_call_take_body(call, buf_str(&target), &body, print_revoked);
 	}
-	buf_fini(&target);
 	return r;
 }
 
@@ -288,10 +285,9 @@ static void print_removed(const struct command_call *call, struct admin_client *
 
 static int run_remove(const struct command_call *call)
 {
-	struct buf target;
+	[[gnu::cleanup(buf_fini)]] struct buf target = {.max = TARGET_MAX};
 	int r;
 
-	buf_init(&target, TARGET_MAX);
 	buf_append_str(&target, STR("/api/keys/"));
 	text_append_encoded(&target, str_from(call->operands[0]));
 	if (target.is_spoiled)
@@ -299,7 +295,6 @@ static int run_remove(const struct command_call *call)
 				    "invalid key ID: expected key_ followed by 16 characters");
 	else
 		r = admin_call(call, "DELETE", buf_str(&target), STR(""), print_removed);
-	buf_fini(&target);
 	return r;
 }
 

@@ -144,7 +144,7 @@ static int run_set(const struct command_call *call)
 {
 	char target[TARGET_MAX];
 	struct buf input, body;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = ADMIN_MEMORY_MAX};
 	bool is_read;
 	int r = EXIT_NOT_SO;
 
@@ -153,13 +153,11 @@ static int run_set(const struct command_call *call)
 	buf_init(&input, READ_MAX);
 	buf_init(&body, BODY_MAX);
 	(void)buf_reserve(&body, BODY_MAX);
-	arena_init(&mem, ADMIN_MEMORY_MAX);
 	is_read = isatty(STDIN_FILENO) ? ask_terminal(call->operands[0], &input)
 				       : read_input(&input, false);
 	if (is_read && write_body(secret_join_lines(str_from(call->operands[0]), trimmed(&input)),
 				  &mem, &body))
 		r = admin_call(call, "PUT", str_from(target), buf_str(&body), print_set);
-	arena_fini(&mem);
 	buf_fini_wiped(&body);
 	buf_fini_wiped(&input);
 	return r;

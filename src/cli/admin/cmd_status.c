@@ -448,13 +448,12 @@ static int write_report(struct admin_client *client, struct str problem, struct 
 static int run(const struct command_call *call)
 {
 	struct admin_client client;
-	struct buf text, document;
+	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = REPORT_MAX};
+	[[gnu::cleanup(buf_fini)]] struct buf document = {.max = REPORT_MAX};
 	struct json_writer json;
 	struct str problem = STR("");
 	int r = admin_client_open(&client, call);
 
-	buf_init(&text, REPORT_MAX);
-	buf_init(&document, REPORT_MAX);
 	json_writer_init(&json, &document);
 	if (r == EXIT_DONE)
 		r = admin_ask_readiness(&client, &problem);
@@ -468,8 +467,6 @@ static int run(const struct command_call *call)
 		r = admin_print_document(&document);
 	else if (r == EXIT_DONE)
 		printf("%.*s", STR_ARG(buf_str(&text)));
-	buf_fini(&document);
-	buf_fini(&text);
 	admin_client_close(&client);
 	return problem.len ? EXIT_NOT_SO : r;
 }

@@ -60,15 +60,13 @@ static int exit_status(enum verify_result result)
 
 static void print(const struct verify_report *report, bool is_json)
 {
-	struct buf out;
+	[[gnu::cleanup(buf_fini)]] struct buf out = {.max = REPORT_MAX};
 
-	buf_init(&out, REPORT_MAX);
 	if (is_json)
 		audit_view_json(report, &out);
 	else
 		audit_view_text(report, &out);
 	(void)fwrite(out.at, 1, out.len, stdout);
-	buf_fini(&out);
 }
 
 /* A log reader that shows how much it has read. */
@@ -264,7 +262,7 @@ static int run_verify(const struct command_call *call)
 	struct note_verifier key, witness;
 	struct verify_order order = {.key = &key, .witness = witness_text ? &witness : NULL};
 	int status = EXIT_NO_ANCHOR;
-	struct buf since;
+	[[gnu::cleanup(buf_fini)]] struct buf since = {.max = NOTE_SIZE_MAX};
 
 	if (!call->options[VERIFY_VKEY])
 		return command_misused(call->command,
@@ -281,14 +279,12 @@ static int run_verify(const struct command_call *call)
 				       witness_text);
 	if (witness_text && call->options[VERIFY_PROOF])
 		return command_misused(call->command, "--witness cannot be used with --proof");
-	buf_init(&since, NOTE_SIZE_MAX);
 	/* To a log, a checkpoint that cannot be read is one that is missing. */
 	if (!since_path || command_read_file(since_path, &since) || !call->options[VERIFY_PROOF]) {
 		if (since_path)
 			order.since = str_of(since.at ? since.at : "", since.len);
 		status = verify_all(call, &order);
 	}
-	buf_fini(&since);
 	return status;
 }
 

@@ -107,22 +107,19 @@ static int no_path(int r)
 static int prove_entry(struct proving *proving, uint64_t index, struct str bytes)
 {
 	char name[64];
-	struct buf out;
+	[[gnu::cleanup(buf_fini)]] struct buf out = {.max = PROOF_SIZE_MAX};
 	int r;
 
-	buf_init(&out, PROOF_SIZE_MAX);
 	r = prover_write(&proving->prover, index, bytes, &out);
 	snprintf(name, sizeof(name), "entry-%" PRIu64 ".tlog-proof", index);
-	r = r == 0 ? write_proof(proving, name, &out) : no_path(r);
-	buf_fini(&out);
-	return r;
+	return r == 0 ? write_proof(proving, name, &out) : no_path(r);
 }
 
 static int prove_since(struct proving *proving, const struct checkpoint *since)
 {
 	struct tree_proof path;
 	char name[64];
-	struct buf out;
+	[[gnu::cleanup(buf_fini)]] struct buf out = {.max = PROOF_SIZE_MAX};
 	int r = prover_refresh(&proving->prover);
 
 	if (r == 0 && (since->size == 0 || since->size > proving->prover.newest.size)) {
@@ -135,13 +132,10 @@ static int prove_since(struct proving *proving, const struct checkpoint *since)
 		r = prover_path(&proving->prover, true, since->size, &path);
 	if (r != 0)
 		return no_path(r);
-	buf_init(&out, PROOF_SIZE_MAX);
 	(void)audit_consistency_write(&path, since->size, buf_str(&proving->prover.checkpoint),
 				      &out);
 	snprintf(name, sizeof(name), "since-%" PRIu64 ".tlog-consistency", since->size);
-	r = write_proof(proving, name, &out);
-	buf_fini(&out);
-	return r;
+	return write_proof(proving, name, &out);
 }
 
 /* -- the command ------------------------------------------------------------------- */
@@ -239,19 +233,17 @@ static int run_prove(const struct command_call *call)
 		.out = call->options[PROVE_OUT] ? call->options[PROVE_OUT] : ".",
 	};
 	struct checkpoint since;
-	struct buf since_bytes;
+	[[gnu::cleanup(buf_fini)]] struct buf since_bytes = {.max = NOTE_SIZE_MAX};
 	int status = read_wanted(call, &proving);
 
 	if (status != EXIT_DONE)
 		return status;
-	buf_init(&since_bytes, NOTE_SIZE_MAX);
 	arena_init(&proving.mem, PROVE_MEMORY);
 	if (since_path && !read_since(since_path, &since_bytes, &since))
 		status = EXIT_USAGE;
 	else
 		status = find_in(&proving, call, since_path ? &since : NULL);
 	arena_fini(&proving.mem);
-	buf_fini(&since_bytes);
 	return status;
 }
 

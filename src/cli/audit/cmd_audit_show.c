@@ -396,7 +396,7 @@ static int run_show(const struct command_call *call)
 			    .is_json = call->options[SHOW_JSON] != NULL,
 			    .out = stdout};
 	const char *data = call->options[SHOW_DATA];
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = SINCE_MEMORY};
 	int status = EXIT_USAGE;
 
 	if (data && call->operand_count)
@@ -406,11 +406,9 @@ static int run_show(const struct command_call *call)
 	if (call->options[SHOW_OP] &&
 	    !command_read_operation(call, call->options[SHOW_OP], show.op))
 		return EXIT_USAGE;
-	arena_init(&mem, SINCE_MEMORY);
 	if (read_time(call, SHOW_SINCE, &mem, &show.since) &&
 	    read_time(call, SHOW_UNTIL, &mem, &show.until))
 		status = run(&show, call->options[SHOW_CONFIG], data);
-	arena_fini(&mem);
 	return status;
 }
 

@@ -79,10 +79,9 @@ static int run_call(const struct command_call *call)
 {
 	struct delivery_request request;
 	struct journal *journal = NULL;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = DELIVERY_MEMORY_MAX};
 	int r;
 
-	arena_init(&mem, DELIVERY_MEMORY_MAX);
 	r = call_request_read(call, &mem, &request);
 	if (r == EXIT_DONE)
 		r = open_journal(call, CALL_JOURNAL, &journal);
@@ -91,7 +90,6 @@ static int run_call(const struct command_call *call)
 	if (r == EXIT_DONE)
 		r = deliver(journal, &request, &mem);
 	journal_close(journal);
-	arena_fini(&mem);
 	return r;
 }
 
@@ -116,16 +114,13 @@ static int run_token(const struct command_call *call)
 	struct journal_entry entry;
 	struct journal_error err;
 	struct step step;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = DELIVERY_MEMORY_MAX};
 	const char *why;
 	int r;
 
-	arena_init(&mem, DELIVERY_MEMORY_MAX);
 	r = step_read(&wish, &mem, &step, &why);
-	if (r != 0) {
-		arena_fini(&mem);
+	if (r != 0)
 		return r < 0 ? no_memory() : command_misused(call->command, "%s", why);
-	}
 	r = open_journal(call, TOKEN_JOURNAL, &journal);
 	if (r == EXIT_DONE) {
 		r = journal_token(journal, &step, call->options[TOKEN_NEW] != NULL, &mem, &entry,
@@ -138,7 +133,6 @@ static int run_token(const struct command_call *call)
 			r = explain(r, &err);
 	}
 	journal_close(journal);
-	arena_fini(&mem);
 	return r;
 }
 
@@ -177,7 +171,7 @@ static int run_list(const struct command_call *call)
 	struct journal *journal = NULL;
 	struct journal_entry *entries;
 	struct journal_error err;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = DELIVERY_MEMORY_MAX};
 	size_t count;
 	int r;
 
@@ -189,14 +183,12 @@ static int run_list(const struct command_call *call)
 	r = open_journal(call, LIST_JOURNAL, &journal);
 	if (r != EXIT_DONE)
 		return r;
-	arena_init(&mem, DELIVERY_MEMORY_MAX);
 	r = journal_list(journal, &filter, &mem, &entries, &count, &err);
 	if (r != 0)
 		r = explain(r, &err);
 	else if (!call_print_list(entries, count, call->options[LIST_JSON] != NULL, &mem))
 		r = no_memory();
 	journal_close(journal);
-	arena_fini(&mem);
 	return r;
 }
 

@@ -100,10 +100,9 @@ static int print_import(const struct command_call *call, const struct import_rul
 		.rule_count = rule_count,
 	};
 	struct settings_report report;
-	struct buf out;
+	[[gnu::cleanup(buf_fini)]] struct buf out = {.max = SETTINGS_FILE_MAX};
 	int r;
 
-	buf_init(&out, SETTINGS_FILE_MAX);
 	settings_report_init(&report);
 	r = import_openapi(call->operands[0], &options, &out, &report);
 	if (r == 0)
@@ -113,7 +112,6 @@ static int print_import(const struct command_call *call, const struct import_rul
 	else
 		command_message("the import ran out of memory; split the document");
 	settings_report_fini(&report);
-	buf_fini(&out);
 	return r == 0 ? EXIT_DONE : EXIT_USAGE;
 }
 
@@ -123,15 +121,11 @@ static int run_import(const struct command_call *call)
 	const char *texts[COMMAND_VALUES_MAX];
 	size_t count = list_values(call, IMPORT_PROTECT, texts);
 	bool is_valid = true;
-	int status;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = SETTINGS_FILE_MAX};
 
-	arena_init(&mem, SETTINGS_FILE_MAX);
 	for (size_t i = 0; is_valid && i < count; i++)
 		is_valid = read_rule(texts[i], &mem, &rules[i]);
-	status = is_valid ? print_import(call, rules, count) : EXIT_USAGE;
-	arena_fini(&mem);
-	return status;
+	return is_valid ? print_import(call, rules, count) : EXIT_USAGE;
 }
 
 const struct command command_config_import = {

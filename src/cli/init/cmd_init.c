@@ -345,7 +345,7 @@ static int discover(const struct command_call *call, const char *file, const cha
 	struct init_choices choices = {
 		.mem = mem, .all = {.trace = trace, .file = file, .may_ask = isatty(STDIN_FILENO)}};
 	bool is_complete;
-	struct buf text;
+	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = SETTINGS_FILE_MAX};
 	int status;
 
 	if (!read_options(call, &drill, &choices) || !read_answers(call, &choices) ||
@@ -381,7 +381,6 @@ static int discover(const struct command_call *call, const char *file, const cha
 	}
 	choices.all.data = name_data(&choices.all, mem);
 	is_complete = init_choices_complete(&choices) && !trace->status;
-	buf_init(&text, SETTINGS_FILE_MAX);
 	is_complete &= init_file_write(&choices.all, mem, &text);
 	status = is_complete ? init_output_save(file, &text) : save_draft(file, &text);
 	if (status == EXIT_DONE) {
@@ -392,7 +391,6 @@ static int discover(const struct command_call *call, const char *file, const cha
 	} else if (choices.all.notes.is_collecting) {
 		init_screen_print(&choices.all);
 	}
-	buf_fini(&text);
 	return status;
 }
 
@@ -403,7 +401,7 @@ static int run(const struct command_call *call)
 	int status = EXIT_NOT_SO;
 	struct trace *trace;
 	char path[PATH_MAX];
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = TRACE_PARSE_MEMORY};
 
 	if (!call->program || !call->program[0])
 		return command_misused(call->command, "give the command to run after --");
@@ -411,14 +409,12 @@ static int run(const struct command_call *call)
 		return EXIT_USAGE;
 	snprintf(path, sizeof(path), "%s", file);
 	folder = dirname(path);
-	arena_init(&mem, TRACE_PARSE_MEMORY);
 	trace = trace_new();
 	if (trace)
 		status = discover(call, file, folder, trace, &mem);
 	else
 		command_message("out of memory");
 	trace_free(trace);
-	arena_fini(&mem);
 	return status;
 }
 

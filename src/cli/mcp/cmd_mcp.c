@@ -376,13 +376,11 @@ static bool entry_variables_find(const char *host_file, const char *server, stru
 
 static void identify_entry(const struct command_call *call, struct attach_hello *hello)
 {
-	struct buf names;
+	[[gnu::cleanup(buf_fini)]] struct buf names = {.max = MCP_LAUNCH_MAX};
 
 	mcp_identity_set_arguments(hello, call->program);
-	buf_init(&names, MCP_LAUNCH_MAX);
 	if (entry_variables_find(call->options[OPTION_HOST_FILE], hello->name, &names))
 		mcp_identity_set_variables(hello, buf_str(&names));
-	buf_fini(&names);
 }
 
 /* Without a file of its own, the wrapper has that of `serve`. */
@@ -487,7 +485,7 @@ static void write_table(const struct settings *settings, const struct attach_hel
 			struct str definitions, struct buf *out)
 {
 	struct str definition;
-	struct editor editor;
+	[[gnu::cleanup(editor_fini)]] struct editor editor = EDITOR_EMPTY;
 	struct table table;
 	uint64_t matched = 0;
 	struct buf notice;
@@ -495,7 +493,6 @@ static void write_table(const struct settings *settings, const struct attach_hel
 
 	for (size_t i = 0; i < definitions.len; i++)
 		count += definitions.at[i] == '\n';
-	editor_init(&editor);
 	out->is_spoiled |= !table_begin(&table, columns, 3, count, &editor.mem);
 	while (!out->is_spoiled && str_split(&definitions, '\n', &definition)) {
 		struct str name = span_text(&editor, SPAN_AT(definition, "name"));
@@ -513,18 +510,16 @@ static void write_table(const struct settings *settings, const struct attach_hel
 	if (!out->is_spoiled)
 		table_write(&table, out);
 	out->is_spoiled |= editor.has_failed;
-	editor_fini(&editor);
 }
 
 /* Starts the server and prints each tool's kind with the reason. Returns the exit status. */
 static int print_kinds(const struct settings *settings, const struct attach_hello *hello,
 		       char *const *command)
 {
-	struct buf definitions, text;
+	[[gnu::cleanup(buf_fini)]] struct buf definitions = {.max = MCP_MESSAGE_MAX};
+	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = MCP_MESSAGE_MAX};
 	const char *why;
 
-	buf_init(&definitions, MCP_MESSAGE_MAX);
-	buf_init(&text, MCP_MESSAGE_MAX);
 	why = mcp_tool_list(command, &definitions);
 	if (!why)
 		write_table(settings, hello, buf_str(&definitions), &text);
@@ -532,8 +527,6 @@ static int print_kinds(const struct settings *settings, const struct attach_hell
 		why = "cannot print the list of tools";
 	if (why)
 		command_message("%s", why);
-	buf_fini(&definitions);
-	buf_fini(&text);
 	return why ? EXIT_NOT_SO : EXIT_DONE;
 }
 

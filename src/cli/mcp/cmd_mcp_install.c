@@ -231,10 +231,9 @@ static void handle_file(void *owner, const char *host, const char *path)
 	struct installer *installer = owner;
 	struct host_file file;
 	const char *error = host_file_read(path, &file);
-	struct buf text;
+	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = 2 * (size_t)HOST_FILE_MAX};
 	bool is_saved, is_unknown = false;
 
-	buf_init(&text, 2 * (size_t)HOST_FILE_MAX);
 	buf_init(&installer->listing, HOST_FILE_MAX);
 	installer->files++;
 	installer->real_path = file.path;
@@ -257,7 +256,6 @@ static void handle_file(void *owner, const char *host, const char *path)
 	if (installer->are_files_named && installer->rewrite.program && is_unknown)
 		installer->failures++;
 	buf_fini(&installer->listing);
-	buf_fini(&text);
 	host_file_fini(&file);
 }
 

@@ -51,10 +51,9 @@ static int ask_about(struct admin_client *client, const char *id)
 /* All of it, or nothing: what is left out could be what matters. */
 static int show(struct admin_client *client, FILE *to)
 {
-	struct buf out;
+	[[gnu::cleanup(buf_fini)]] struct buf out = {.max = OUTPUT_MAX};
 	int r = EXIT_DONE;
 
-	buf_init(&out, OUTPUT_MAX);
 	approval_view_show(client->json, &client->mem, &out);
 	op_screen_wrap(&out, line_columns(to));
 	if (out.is_spoiled) {
@@ -64,7 +63,6 @@ static int show(struct admin_client *client, FILE *to)
 	} else {
 		fwrite(out.at, 1, out.len, to);
 	}
-	buf_fini(&out);
 	return r;
 }
 
@@ -132,12 +130,10 @@ static void write_body(struct admin_client *client, const char *why, bool was_sh
 
 static void print_standing(struct admin_client *client)
 {
-	struct buf out;
+	[[gnu::cleanup(buf_fini)]] struct buf out = {.max = OUTPUT_MAX};
 
-	buf_init(&out, OUTPUT_MAX);
 	approval_view_standing(client->json, &client->mem, &out);
 	fwrite(out.at, 1, out.len, stdout);
-	buf_fini(&out);
 }
 
 /* Send the answer, bound to what was shown, and say how it stands then. */

@@ -116,15 +116,11 @@ static void write_target(const char *path, const char *const *names, const char 
 static int ask_for_list(const struct command_call *call, const char *path, const char *const *names,
 			const char *const *values, size_t count, admin_print *print)
 {
-	struct buf target;
-	int r;
+	[[gnu::cleanup(buf_fini)]] struct buf target = {.max = TARGET_MAX};
 
-	buf_init(&target, TARGET_MAX);
 	write_target(path, names, values, count, &target);
-	r = target.is_spoiled ? command_misused(call->command, "these options are too long")
-			      : admin_call(call, "GET", buf_str(&target), STR(""), print);
-	buf_fini(&target);
-	return r;
+	return target.is_spoiled ? command_misused(call->command, "these options are too long")
+				 : admin_call(call, "GET", buf_str(&target), STR(""), print);
 }
 
 static bool has_queued(const struct json_value *operations)
@@ -151,15 +147,13 @@ static void tell_unblocked(const struct json_value *operations, struct arena *me
 /* On standard error, because scripts read the table. */
 static void tell_remedies(const struct command_call *call, struct admin_client *client)
 {
-	struct buf out;
+	[[gnu::cleanup(buf_fini)]] struct buf out = {.max = OUTPUT_MAX};
 
-	buf_init(&out, OUTPUT_MAX);
 	pending_view_list(op_member(client->json, "operations"),
 			  admin_gateway_options(call, &client->mem), &out);
 	op_screen_wrap(&out, line_columns(stderr));
 	fflush(stdout);
 	fprintf(stderr, "%.*s", STR_ARG(buf_str(&out)));
-	buf_fini(&out);
 }
 
 static void tell_next(struct admin_client *client)

@@ -96,10 +96,8 @@ static struct str page_target(struct inquiry *inquiry, const char *list, const c
 			      struct str value, struct str cursor)
 {
 	const char *account = inquiry->call->options[OPT_ACCOUNT];
-	struct buf target;
-	struct str copy;
+	[[gnu::cleanup(buf_fini)]] struct buf target = {.max = ADMIN_ANSWER_MAX};
 
-	buf_init(&target, ADMIN_ANSWER_MAX);
 	buf_printf(&target, "/api/%s?limit=200&%s=", list, filter);
 	text_append_encoded(&target, value);
 	buf_append_str(&target, account ? STR("&account=") : STR(""));
@@ -108,9 +106,7 @@ static struct str page_target(struct inquiry *inquiry, const char *list, const c
 	text_append_encoded(&target, cursor);
 	if (strcmp(list, "audit") == 0 && inquiry->call->options[OPT_PROOF])
 		buf_append_str(&target, STR("&evidence=true"));
-	copy = arena_str(&inquiry->client.mem, buf_str(&target));
-	buf_fini(&target);
-	return copy;
+	return arena_str(&inquiry->client.mem, buf_str(&target));
 }
 
 /* All pages of the audit entries, or of the operations, that match one filter. */
@@ -471,10 +467,9 @@ static int write_proof(struct inquiry *inquiry, const char *path)
 	struct note_verifier verifier;
 	int r = EXIT_NOT_SO;
 	struct evidence_report report = {0};
-	struct buf file;
+	[[gnu::cleanup(buf_fini)]] struct buf file = {.max = EVIDENCE_SIZE_MAX};
 
 	sort_entries(&inquiry->entries);
-	buf_init(&file, EVIDENCE_SIZE_MAX);
 	buf_append_str(&file, STR("{\"" EVIDENCE_NAME "\":["));
 	for (size_t i = 0; i < inquiry->entries.array.count; i++) {
 		const struct json_value *item =
@@ -503,24 +498,21 @@ static int write_proof(struct inquiry *inquiry, const char *path)
 	if (r == EXIT_DONE && inquiry->coverage.mention_count)
 		command_message("the proof omits matches found only in a response or path; add "
 				"--responses to include them");
-	buf_fini(&file);
 	return r;
 }
 
 static int report_no_match(struct inquiry *inquiry)
 {
 	struct str gateway = admin_gateway_options(inquiry->call, &inquiry->client.mem);
-	struct buf text;
+	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = MEMORY_MAX};
 
 	command_message("no operation has this ID, idempotency key, upstream reference, business "
 			"key or searchable value (audit entries after the latest checkpoint were "
 			"not searched)%s",
 			inquiry->id[0] ? "; a short ID finds only a recent one" : "");
-	buf_init(&text, MEMORY_MAX);
 	explain_responses_view(&inquiry->coverage, &text);
 	op_view_searched(inquiry->coverage.searched, &text);
 	command_message_lines(buf_str(&text));
-	buf_fini(&text);
 	command_message("the write may still exist, if its response lacks this value or has "
 			"expired: look for it by time with `counterfoil op list --since 24h%s`, "
 			"or search another gateway with --data DIR",
@@ -560,17 +552,15 @@ static int run_explain(const struct command_call *call)
 	struct inquiry inquiry = {
 		.call = call, .query = call->operands[0], .entries.type = JSON_ARRAY};
 	size_t len = strlen(call->operands[0]);
-	struct buf report;
+	[[gnu::cleanup(buf_fini)]] struct buf report = {.max = MEMORY_MAX};
 	int r;
 
 	if (!len || len > QUERY_MAX)
 		return command_misused(call->command, "QUERY must have 1 to %d bytes", QUERY_MAX);
-	buf_init(&report, MEMORY_MAX);
 	r = admin_client_open(&inquiry.client, call);
 	if (r == EXIT_DONE)
 		r = explain(&inquiry, &report);
 	admin_client_close(&inquiry.client);
-	buf_fini(&report);
 	return r;
 }
 

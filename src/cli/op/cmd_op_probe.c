@@ -67,12 +67,11 @@ static void print_report(struct admin_client *client)
 static int write_body(const struct command_call *call, struct buf *out)
 {
 	struct json_writer json;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = OUTPUT_MAX};
 	struct buf lines;
 	size_t at = 0;
 	int r = EXIT_DONE;
 
-	arena_init(&mem, OUTPUT_MAX);
 	buf_init(&lines, CALL_HEADER_FILE_MAX);
 	for (const char *value;
 	     r == EXIT_DONE && (value = command_next_value(call, OPTION_HEADER, &at));)
@@ -84,7 +83,6 @@ static int write_body(const struct command_call *call, struct buf *out)
 	if (r == EXIT_DONE && (lines.is_spoiled || out->is_spoiled))
 		r = command_misused(call->command, "the headers are too long");
 	buf_fini_wiped(&lines);
-	arena_fini(&mem);
 	return r;
 }
 

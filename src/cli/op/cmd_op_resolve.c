@@ -579,10 +579,9 @@ static void add_listed(const struct json_value *operation, void *targets)
 static int list_waiting(struct bulk *bulk)
 {
 	const char *const *options = bulk->call->options;
-	struct buf filter;
+	[[gnu::cleanup(buf_fini)]] struct buf filter = {.max = BODY_MAX};
 	int r;
 
-	buf_init(&filter, BODY_MAX);
 	buf_printf(&filter, "&needs_operator=true%s",
 		   options[OPT_SEARCH] || options[OPT_STATE] ? "&state=unknown" : "");
 	for (int i = 0; i < OPT_COUNT; i++) {
@@ -595,7 +594,6 @@ static int list_waiting(struct bulk *bulk)
 	r = filter.is_spoiled
 		    ? command_misused(bulk->call->command, "the option values are too long")
 		    : admin_visit_recent(&bulk->client, filter.at, add_listed, &bulk->given);
-	buf_fini(&filter);
 	if (r == EXIT_DONE && op_member_text(bulk->client.json, "next", &bulk->client.mem).len)
 		command_message("these are the newest writes; run this again for the others");
 	else if (r == EXIT_DONE && !bulk->given.len)

@@ -21,14 +21,12 @@ static const struct command_option check_options[] = {
 
 static void print_report_json(const struct settings_report *report)
 {
-	struct buf out;
+	[[gnu::cleanup(buf_fini)]] struct buf out = {.max = REPORT_JSON_MAX};
 
-	buf_init(&out, REPORT_JSON_MAX);
 	settings_report_json(report, &out);
 	fwrite(out.at, 1, out.len, stdout);
 	if (!out.len || out.at[out.len - 1] != '\n')
 		fputc('\n', stdout);
-	buf_fini(&out);
 }
 
 /* Files of certificates can be read and yet be of no use: load them as the gate would. */

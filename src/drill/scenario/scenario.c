@@ -29,10 +29,9 @@ static int override_with(struct scenario_reading *reading,
 int scenario_load(const char *file, const struct scenario_override *override, struct arena *mem,
 		  struct scenario *out_scenario, struct settings_report *report)
 {
-	struct buf text;
+	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = SCENARIO_FILE_MAX + 1};
 	int r;
 
-	buf_init(&text, SCENARIO_FILE_MAX + 1);
 	r = file_read(file, &text, report);
 	if (r == 0 && text.len > SCENARIO_FILE_MAX) {
 		report_add(report, (struct place){.source = file}, "the limit is 256 KiB",
@@ -41,7 +40,6 @@ int scenario_load(const char *file, const struct scenario_override *override, st
 	}
 	if (r == 0)
 		r = scenario_parse(buf_str(&text), file, override, mem, out_scenario, report);
-	buf_fini(&text);
 	return r;
 }
 
