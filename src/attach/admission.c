@@ -1,7 +1,6 @@
 /* Decides whether a command on the control socket gets a session, and tells it why not. */
 #include "attach/listener.h"
 #include "attach/settings.h"
-#include "base/shell_word.h"
 #include "config/mcp.h"
 #include "gate/background/background.h"
 #include "gate/caller/account.h"

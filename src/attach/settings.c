@@ -9,7 +9,6 @@
 #include "attach/client.h"
 #include "attach/remembered.h"
 #include "base/file_owner.h"
-#include "base/shell_word.h"
 #include "config/mcp.h"
 #include "config/project.h"
 #include "gate/project.h"

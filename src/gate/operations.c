@@ -11,7 +11,6 @@
 #include "core/fingerprint/multipart_links.h"
 #include "core/path.h"
 #include "core/text.h"
-#include "gate/headers.h"
 
 #include <sys/param.h>
 

@@ -2,7 +2,6 @@
 #include "gate/task_headers.h"
 
 #include "base/terminal.h"
-#include "gate/headers.h"
 
 /* Control characters would be shown as escapes, which no filter matches. */
 static bool is_printable(struct str id)

@@ -1,8 +1,6 @@
 /* Admission of WebSocket tunnels (see tunnel.h). pass.c relays their bytes. */
 #include "gate/tunnel.h"
 
-#include "gate/headers.h"
-
 #define IS_MASKED                                                                                  \
 	"stored credential is masked in responses, which the gateway cannot do in a WebSocket. "   \
 	"Use an upstream without a stored credential."

@@ -1,7 +1,6 @@
 /* The result of audit verify --proof (proof_view.h). */
 #include "cli/audit/proof_view.h"
 
-#include "audit/search/audit_read.h"
 #include "base/terminal.h"
 #include "cli/audit/audit_proof.h"
 #include "cli/command.h"

@@ -14,7 +14,6 @@
 #include "drill/wire/shell.h"
 #include "proxy/process/procfs.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>
 #include <stdio.h>

@@ -2,7 +2,6 @@
  * The temporary gateway of a drill run: a background gateway with a tap, and with settings that
  * reach neither the user's store nor anyone whom the user's gateway informs.
  */
-#include "attach/client.h"
 #include "base/err.h"
 #include "cli/drill/drill_run.h"
 #include "cli/serve/cmd_serve.h"

@@ -12,7 +12,6 @@
 #include "drill/command/shape.h"
 #include "drill/command/snippet.h"
 #include "drill/search/search.h"
-#include "http/http.h"
 
 #include <stdlib.h>
 

@@ -5,7 +5,6 @@
  * the result, each one once, with the numbers that its writes have in the table.
  */
 #include "base/line_wrap.h"
-#include "base/terminal.h"
 #include "cli/init/init_file.h"
 #include "cli/view/table.h"
 

@@ -16,7 +16,6 @@
 #include "core/rules/signed_request.h"
 #include "core/rules/template.h"
 #include "core/rules/tool_call.h"
-#include "core/text.h"
 #include "gate/upstream/key_values.h"
 #include "gate/upstream/searched_values.h"
 

@@ -6,7 +6,6 @@
  */
 #include "cli/mcp/cmd_mcp_install.h"
 
-#include "base/err.h"
 #include "base/shell_word.h"
 #include "base/terminal.h"
 #include "cli/command.h"

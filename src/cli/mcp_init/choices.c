@@ -7,7 +7,6 @@
 #include "cli/command.h"
 #include "cli/mcp_init/profile_offer.h"
 #include "core/name_words.h"
-#include "mcp/protocol/message.h"
 
 #include <sys/param.h>
 

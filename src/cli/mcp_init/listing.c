@@ -8,7 +8,6 @@
 #include "base/terminal.h"
 #include "cli/command.h"
 #include "core/rules/mask.h"
-#include "core/text.h"
 #include "mcp/process/tool_list.h"
 #include "mcp/protocol/message.h"
 #include "mcp/session/kind.h"

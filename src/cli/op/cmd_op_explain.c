@@ -1,6 +1,5 @@
 /* counterfoil op explain: finds operations by any of their names, in the store and the audit log.
  */
-#include "audit/search/audit_read.h"
 #include "audit/search/evidence.h"
 #include "base/line_wrap.h"
 #include "base/shell_word.h"

@@ -1,7 +1,6 @@
 /* Summarises the matches of op explain (see explain_summary.h). */
 #include "cli/op/explain_summary.h"
 
-#include "audit/search/audit_read.h"
 #include "base/line_wrap.h"
 #include "base/terminal.h"
 #include "cli/view/op_labels.h"

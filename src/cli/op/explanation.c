@@ -1,7 +1,6 @@
 /* Merging an operation's history (explanation.h). */
 #include "cli/op/explanation.h"
 
-#include "audit/search/audit_read.h"
 #include "cli/view/op_view.h"
 #include "gate/view/handling.h"
 #include "store/history.h"

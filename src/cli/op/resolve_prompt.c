@@ -7,7 +7,6 @@
 #include "cli/op/resolve_prompt.h"
 
 #include "base/line_wrap.h"
-#include "base/terminal.h"
 #include "cli/view/op_screen.h"
 #include "cli/view/pending_view.h"
 #include "cli/view/resolve_view.h"

@@ -4,7 +4,6 @@
 #include "attach/remembered.h"
 #include "cli/local_gateway.h"
 #include "config/mcp.h"
-#include "config/project.h"
 #include "config/version.h"
 
 #include <errno.h>

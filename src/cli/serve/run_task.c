@@ -8,7 +8,6 @@
 #include "cli/serve/run_task.h"
 
 #include "gate/task_headers.h"
-#include "json/json.h"
 
 #include <errno.h>
 #include <pthread.h>

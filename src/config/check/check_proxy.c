@@ -3,7 +3,6 @@
 #include "config/hosts.h"
 #include "config/mcp.h"
 #include "config/settings/table.h"
-#include "config/settings/values.h"
 #include "config/wrapped_tools.h"
 #include "core/name_words.h"
 #include "core/secret.h"

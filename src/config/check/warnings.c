@@ -5,7 +5,6 @@
 
 #include "base/err.h"
 #include "config/hosts.h"
-#include "config/project.h"
 
 #include <stdarg.h>
 

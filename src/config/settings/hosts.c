@@ -2,7 +2,6 @@
 #include "config/hosts.h"
 
 #include "base/err.h"
-#include "config/project.h"
 #include "config/settings/table.h"
 #include "config/settings/values.h"
 

@@ -1,8 +1,6 @@
 /* The spellings of a secret (see secret_match.h). */
 #include "core/redact/secret_match.h"
 
-#include "core/text.h"
-
 enum { BACKSLASHES_MAX = 3 }; /* of an escape in JSON that is itself inside a JSON string */
 
 static bool is_hex_escape(struct str text, struct str prefix, unsigned char byte)

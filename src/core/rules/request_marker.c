@@ -5,7 +5,6 @@
 #include "core/graphql_mutation.h"
 #include "core/rules/json_edit.h"
 #include "core/text.h"
-#include "json/scan.h"
 
 enum { BASE32_BYTES = HASH_SIZE / 5 * 5, UUID_BYTES = 16 };
 

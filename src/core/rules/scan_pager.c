@@ -14,7 +14,6 @@
 #include "base/err.h"
 #include "core/rules/paging.h"
 #include "core/rules/response.h"
-#include "core/text.h"
 
 /* An upstream may silently cap the page size, but not below this. */
 enum { CAPACITY_MIN = 5 };

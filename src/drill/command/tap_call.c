@@ -9,7 +9,6 @@
 
 #include "drill/command/routes.h"
 #include "gate/flow/request.h"
-#include "gate/headers.h"
 #include "mcp/protocol/events.h"
 #include "mcp/protocol/message.h"
 #include "net/connection.h"

@@ -7,7 +7,6 @@
  */
 #include "drill/command/tap.h"
 
-#include "drill/command/routes.h"
 #include "mcp/process/launch.h"
 #include "mcp/session/session.h"
 

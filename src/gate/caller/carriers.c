@@ -18,7 +18,6 @@
 #include "gate/caller/caller.h"
 #include "gate/caller/caller_jwt.h"
 #include "gate/caller/names.h"
-#include "gate/caller/own_credential.h"
 #include "gate/caller/principal.h"
 #include "gate/caller/tenant.h"
 #include "gate/credential/credential.h"

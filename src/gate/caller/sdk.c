@@ -10,7 +10,6 @@
 
 #include "core/text.h"
 #include "gate/caller/names.h"
-#include "gate/headers.h"
 #include "gate/task_headers.h"
 #include "vendor_facts.h"
 

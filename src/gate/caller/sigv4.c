@@ -8,7 +8,6 @@
 
 #include "core/name_words.h"
 #include "gate/caller/sdk.h"
-#include "gate/headers.h"
 
 /* The value after `prefix` in "AWS4-HMAC-SHA256 Credential=..., SignedHeaders=..., ...". */
 static struct str parameter(const struct http_request *request, struct str prefix)

@@ -2,7 +2,6 @@
 #include "gate/credential/confinement.h"
 
 #include "config/hosts.h"
-#include "core/text.h"
 #include "http/http.h"
 
 /* As a lenient server reads it: decoded first, with `\` for `/`, and without `;parameters`. */

@@ -11,7 +11,6 @@
 #include "gate/flow/request.h"
 
 #include "core/refusal.h"
-#include "core/text.h"
 #include "gate/caller/names.h"
 #include "gate/upstream/correctable.h"
 

@@ -9,7 +9,6 @@
 #include "core/text.h"
 #include "core/token.h"
 #include "gate/flow/declared/enclosing_call.h"
-#include "gate/headers.h"
 #include "gate/http/face.h"
 #include "gate/http/pass.h"
 #include "gate/http/status.h"

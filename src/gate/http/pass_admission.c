@@ -4,7 +4,6 @@
 #include "core/path.h"
 #include "gate/caller/access.h"
 #include "gate/caller/caller.h"
-#include "gate/headers.h"
 #include "gate/http/cors.h"
 #include "gate/report/intercepted.h"
 #include "gate/tunnel.h"

@@ -17,7 +17,6 @@
 #include "gate/upstream/default_reference.h"
 #include "gate/upstream/rpc.h"
 #include "gate/upstream/transport.h"
-#include "json/scan.h"
 
 struct pass_record {
 	/* It never enters the flow, but lets the flow's functions read the write and its response.

@@ -6,7 +6,6 @@
 
 #include "gate/caller/sdk.h"
 #include "gate/caller/sigv4.h"
-#include "gate/headers.h"
 
 enum { QUALITY_MAX = 1000 };
 enum match { MATCH_NONE, MATCH_ANY, MATCH_TYPE, MATCH_EXACT, MATCH_COUNT };

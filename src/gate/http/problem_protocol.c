@@ -4,7 +4,6 @@
 #include "core/graphql_response.h"
 #include "core/path.h"
 #include "core/query.h"
-#include "gate/headers.h"
 #include "gate/operations.h"
 
 #include <sys/param.h>

@@ -5,7 +5,6 @@
 #include "base/shell_word.h"
 #include "core/text.h"
 #include "gate/caller/sdk.h"
-#include "gate/headers.h"
 #include "gate/http/problem_format.h"
 #include "gate/interception.h"
 #include "gate/metrics.h"

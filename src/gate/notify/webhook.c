@@ -4,7 +4,6 @@
  */
 #include "gate/notify/message.h"
 
-#include "core/path_mask.h"
 #include "core/rules/approval.h"
 #include "core/rules/mask.h"
 #include "core/webhook.h"
@@ -12,7 +11,6 @@
 #include "gate/notify/triage.h"
 #include "gate/project.h"
 #include "gate/view/approval_json.h"
-#include "gate/view/operation_json.h"
 #include "http/http.h"
 
 #include <stdio.h>

@@ -10,7 +10,6 @@
 #include "core/path.h"
 #include "core/path_mask.h"
 #include "core/rules/tool_call.h"
-#include "gate/report/declared_report.h"
 #include "store/logic/ledger.h"
 
 enum { PAGE_MEMORY = 16 * 1024 * 1024, SUSPECTS_MAX = 8 };

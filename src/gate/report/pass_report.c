@@ -1,7 +1,6 @@
 /* Follows a request that passes through (see pass_report.h). */
 #include "gate/report/pass_report.h"
 
-#include "gate/headers.h"
 #include "gate/interception.h"
 #include "gate/report/coverage.h"
 #include "gate/report/intercepted.h"

@@ -4,7 +4,6 @@
 #include "config/mcp.h"
 #include "core/path_mask.h"
 #include "core/rules/declared/field_digests.h"
-#include "core/rules/mask.h"
 #include "core/rules/tool_call.h"
 
 enum { RULE_MAX = 2048, RULE_NAME_MAX = 48, ACTION_NAME_ROOM = 63 };

@@ -1,7 +1,6 @@
 /* Reports the upstream client's failures (see unreachable.h). */
 #include "gate/report/unreachable.h"
 
-#include "gate/headers.h"
 #include "gate/interception.h"
 #include "net/client.h"
 

@@ -9,7 +9,6 @@
 #include "core/path.h"
 #include "core/query.h"
 #include "gate/credential/confinement.h"
-#include "gate/headers.h"
 #include "gate/reads.h"
 #include "http/proxied_method.h"
 

@@ -16,7 +16,6 @@
 #include "config/hosts.h"
 #include "config/mcp.h"
 #include "core/path_mask.h"
-#include "gate/caller/names.h"
 #include "gate/multimap.h"
 #include "gate/server/documents.h"
 

@@ -7,7 +7,6 @@
 #include "core/query.h"
 #include "core/rules/downstream_key.h"
 #include "core/rules/recovery_record.h"
-#include "core/rules/tool_call.h"
 #include "core/text.h"
 #include "gate/upstream/ask_command.h"
 #include "gate/upstream/key_values.h"

@@ -1,8 +1,6 @@
 /* Warns an operator of a write that opens no budget, because it has no reference. */
 #include "gate/view/operation_json.h"
 
-#include "config/project.h"
-
 const char *operation_reference_warning(const struct store_command *find,
 					const struct settings *settings)
 {

@@ -2,7 +2,6 @@
 #include "core/name_words.h"
 #include "gate/caller/access.h"
 #include "gate/flow/declared/wording.h"
-#include "gate/headers.h"
 #include "mcp/protocol/headers.h"
 #include "mcp/session/http.h"
 

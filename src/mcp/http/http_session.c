@@ -2,7 +2,6 @@
 #include "core/token.h"
 #include "gate/caller/carriers.h"
 #include "gate/caller/own_credential.h"
-#include "gate/headers.h"
 #include "mcp/protocol/headers.h"
 #include "mcp/session/intercepted.h"
 #include "net/receipt.h"

@@ -4,7 +4,6 @@
 #include "base/ca_roots.h"
 #include "base/embed.h"
 #include "base/env.h"
-#include "base/hash.h"
 #include "core/text.h"
 #include "mcp/process/launch.h"
 #include "proxy/process/procfs.h"

@@ -9,7 +9,6 @@
 #include "gate/caller/carriers.h"
 #include "gate/caller/names.h"
 #include "gate/caller/own_credential.h"
-#include "gate/operations.h"
 #include "gate/profile_key.h"
 #include "mcp/tools/tools.h"
 

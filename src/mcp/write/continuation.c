@@ -9,7 +9,6 @@
  */
 #include "base/base64.h"
 #include "core/token.h"
-#include "mcp/session/intercepted.h"
 #include "mcp/session/session.h"
 
 #include <sodium.h>

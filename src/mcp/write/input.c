@@ -10,7 +10,6 @@
 #include "gate/report/coverage.h"
 #include "mcp/session/intercepted.h"
 #include "mcp/session/kind.h"
-#include "mcp/session/named.h"
 #include "mcp/session/stored_v1/call_hold.h"
 #include "mcp/tools/tools.h"
 #include "mcp/write/stored_v1/identity.h"

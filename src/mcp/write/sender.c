@@ -8,7 +8,6 @@
 #include "gate/task_headers.h"
 #include "mcp/protocol/headers.h"
 #include "mcp/session/intercepted.h"
-#include "mcp/tools/tools.h"
 
 #include <inttypes.h>
 

@@ -4,7 +4,6 @@
 #include "core/secret.h"
 #include "gate/credential/credential.h"
 #include "gate/credential/proxy_ca.h"
-#include "gate/peers/peers.h"
 
 #include <stdlib.h>
 #include <unistd.h>

@@ -4,7 +4,6 @@
  * When in doubt, an operation blocks: it then keeps asking for an operator and is never purged.
  * store/postgres/search.c has the condition of blocking_end_ms() in SQL.
  */
-#include "store/declared.h"
 #include "store/logic/ledger.h"
 
 #include "core/rules/tool_call.h"

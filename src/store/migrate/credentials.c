@@ -2,7 +2,6 @@
 #include "store/migrate/credentials.h"
 
 #include "base/err.h"
-#include "core/rules/tool_call.h"
 #include "core/text.h"
 #include "store/logic/ledger.h"
 #include "store/postgres/connection.h"

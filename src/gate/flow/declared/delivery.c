@@ -6,7 +6,6 @@
  */
 #include "gate/flow/declared/delivery.h"
 
-#include "base/err.h"
 #include "gate/caller/random_key.h"
 #include "gate/flow/declared/declared.h"
 #include "gate/flow/declared/enclosing_call.h"

@@ -5,7 +5,6 @@
 #include "config/hosts.h"
 #include "config/mcp.h"
 #include "core/fingerprint/multipart.h"
-#include "core/text.h"
 #include "core/token.h"
 #include "gate/caller/account.h"
 #include "gate/caller/header_check.h"

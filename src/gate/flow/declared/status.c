@@ -8,7 +8,6 @@
 
 #include "base/err.h"
 #include "gate/caller/access.h"
-#include "gate/caller/caller.h"
 #include "gate/caller/sender.h"
 #include "gate/known_keys.h"
 #include "gate/project.h"

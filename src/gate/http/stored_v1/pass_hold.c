@@ -3,7 +3,6 @@
 
 #include "core/token.h"
 #include "gate/caller/caller.h"
-#include "gate/headers.h"
 #include "gate/http/pass.h"
 #include "gate/http/status.h"
 

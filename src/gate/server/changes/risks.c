@@ -7,7 +7,6 @@
  */
 #include "gate/server/changes/load.h"
 
-#include "base/err.h"
 #include "core/path.h"
 #include "core/rules/tool_call.h"
 #include "gate/caller/account.h"

@@ -9,7 +9,6 @@
  */
 #include "gate/server/changes/load.h"
 
-#include "config/hosts.h"
 #include "config/project.h"
 #include "core/command/reference.h"
 #include "core/command/timestamp.h"

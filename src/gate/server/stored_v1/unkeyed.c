@@ -10,7 +10,6 @@
 #include "config/hosts.h"
 #include "config/mcp.h"
 #include "config/project.h"
-#include "gate/caller/account.h"
 #include "gate/server/documents.h"
 #include "gate/server/realms.h"
 #include "gate/stored_v1/holds.h"

@@ -2,7 +2,6 @@
 #include "mcp/write/stored_v1/identity.h"
 
 #include "mcp/session/intercepted.h"
-#include "mcp/tools/tools.h"
 
 static struct str digest_text(struct mcp_call *call, int64_t digest)
 {

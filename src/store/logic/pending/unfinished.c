@@ -1,8 +1,6 @@
 /* Stops the gateway's own sending of a write, and marks what it gave up (see unfinished.h). */
 #include "store/logic/pending/unfinished.h"
 
-#include "base/err.h"
-
 #include <sys/param.h>
 
 /* A write that `finish` could not make must not leave the operator's list over a holiday. */

@@ -1,8 +1,6 @@
 /* Reads the rows that version 1 stored for a key (see earlier_keys.h). */
 #include "store/logic/stored_v1/earlier_keys.h"
 
-#include "base/err.h"
-
 int earlier_keys_find(struct ledger *ledger, const struct store_command *claim,
 		      struct declared_lookup *lookup, int64_t *out_op)
 {
