@@ -217,7 +217,7 @@ static bool stripe_error_add(int status, struct str body, struct buf *out)
 	if (is_needed) {
 		json_writer_init(&json, out);
 		json_open_object(&json);
-		if (is_parsed && document->type == JSON_OBJECT)
+		if (document && document->type == JSON_OBJECT)
 			copy_fields(&json, document, &mem);
 		write_error(&json, status, body);
 		json_close_object(&json);
