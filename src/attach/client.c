@@ -183,6 +183,12 @@ enum {
 static int read_percent(const struct start_wait *wait);
 static void show(struct start_wait *wait, int percent);
 
+/* Allows ATTACH_MS from now. */
+static void start_wait_renew(struct start_wait *wait)
+{
+	wait->until_ms = env_monotonic_ms(&env_machine) + ATTACH_MS;
+}
+
 /* Whether to give up. Call it at least every START_WAIT_POLL_MS. */
 static bool start_wait_is_over(struct start_wait *wait)
 {
@@ -213,12 +219,6 @@ static struct start_wait start_wait_begin(int directory, const char *log,
 				   .polled_ms = now_ms,
 				   .until_ms = now_ms + ATTACH_MS,
 				   .shown_percent = NOT_MIGRATING};
-}
-
-/* Allows ATTACH_MS from now. */
-static void start_wait_renew(struct start_wait *wait)
-{
-	wait->until_ms = env_monotonic_ms(&env_machine) + ATTACH_MS;
 }
 
 /* Points into `tail`. Empty if the log cannot be read. */

@@ -3,10 +3,9 @@
 #include "base/hash.h"
 
 #include "attach/control.h"
-#include "base/buf.h"
 #include "cli/command.h"
 #include "cli/local_gateway.h"
-#include "cli/mcp/host_entries.h"
+#include "cli/mcp/entry_variables.h"
 #include "cli/mcp/server_proxy.h"
 #include "cli/serve/mcp_config.h"
 #include "cli/serve/run_gateway.h"
@@ -15,8 +14,6 @@
 #include "config/mcp.h"
 #include "config/settings.h"
 #include "config/version.h"
-#include "mcp/install/document.h"
-#include "mcp/install/host_file.h"
 #include "mcp/install/rewrite.h"
 #include "mcp/process/launch.h"
 #include "mcp/process/refusal.h"
@@ -304,74 +301,6 @@ static int join_run(struct server_proxy *proxy, struct attach_client *attach)
 		status = run_task_inherit(attach);
 	inherit_run_config(&attach->hello, proxy);
 	return status;
-}
-
-/*
- * Finds out which variables a wrapper has from its entry, and which it has only inherited.
- *
- * A host merges an entry's variables with its own, so only its file tells them apart. The wrapper
- * cannot know which host has started it, and takes the names of every entry for its server.
- */
-
-struct search {
-	const char *server, *host_file;
-	struct buf *names;
-	bool is_found;
-};
-
-/* After a move, another file may have an entry of this name that did not start this wrapper. */
-static bool has_host_file(const struct rewrite_entry *entry, const char *host_file)
-{
-	const struct document_node *item = entry->options;
-
-	while (host_file && item && !document_is_string(item, host_file))
-		item = item->next;
-	return !host_file || item;
-}
-
-static void add_names(void *owner, const struct rewrite_entry *entry)
-{
-	const struct document_node *listed = document_member(entry->table, STR("env_vars"));
-	const struct document_node *item = document_first(entry->env);
-	struct search *search = owner;
-
-	if (!str_equal(entry->server, str_from(search->server)))
-		return;
-	search->is_found |= entry->is_installed && has_host_file(entry, search->host_file);
-	for (; item; item = item->next)
-		buf_printf(search->names, "%.*s%c", STR_ARG(item->name), '\0');
-	for (item = listed ? listed->first : NULL; item; item = item->next) {
-		const struct document_node *name = document_member(item, STR("name"));
-
-		buf_printf(search->names, "%.*s%c", STR_ARG((name ? name : item)->text), '\0');
-	}
-}
-
-/* `host` is NULL for the file that the entry names, which is usually a known host's too. */
-static void search_file(void *owner, const char *host, const char *path)
-{
-	struct search *search = owner;
-	struct host_file file;
-
-	if (host && search->host_file && mcp_is_same_file(path, search->host_file))
-		return;
-	if (!host_file_read(path, &file))
-		host_entries_visit(path, buf_str(&file.content), add_names, search);
-	host_file_fini(&file);
-}
-
-/*
- * Appends the names that the entries of `server` set, each with a NUL. It reads `host_file`, which
- * may be NULL, and the files of the known hosts. False: none has such an entry.
- */
-static bool entry_variables_find(const char *host_file, const char *server, struct buf *out)
-{
-	struct search search = {server, host_file, out};
-
-	if (host_file)
-		search_file(&search, NULL, host_file);
-	host_files_find(false, search_file, &search);
-	return search.is_found && !out->is_spoiled;
 }
 
 static void identify_entry(const struct command_call *call, struct attach_hello *hello)

@@ -66,6 +66,9 @@ struct key_purge {
 	} drops[];
 };
 
+static void key_purge_run(struct gate *gate);
+static void key_purge_stop(struct gate *gate);
+
 static void on_dropped(struct store_command *command)
 {
 	struct gate *gate = command->owner;
