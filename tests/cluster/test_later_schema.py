@@ -268,3 +268,13 @@ def test_oldest_release_rises_beside_gateways_that_are_new_enough(cluster, backg
         assert upgrade(cluster.url, TABLE, BREAKING) == ''
         heartbeat = cluster.sql('SELECT heartbeat FROM counterfoil.owner')
         eventually(lambda: cluster.sql('SELECT heartbeat FROM counterfoil.owner') != heartbeat)
+
+
+@pytest.mark.parametrize('name, is_older', [('host, pid 7', True), ('host, pid 7, release 0.11.0', True),
+                                            ('host, pid 7, release 0.12.0', False)])
+def test_gateway_that_ran_through_migration_7_has_its_release_in_its_name(cluster, background, name, is_older):
+    assert upgrade(cluster.url) == ''
+    settings = f'SET counterfoil.schema = {schema(cluster) + 1}'  # so that its heartbeats go on afterwards
+    with other_release(cluster, background, settings, name):
+        said = upgrade(cluster.url, Migration('0.12.0', '', 'SELECT 1'))
+    assert ('needs at least 0.12.0' in said) == is_older and bool(said) == is_older

@@ -1,4 +1,4 @@
-"""Release 0.9.0's commands for MCP hosts still work, as do the entries that it wrote. No host is started."""
+"""Release 0.9.0's commands for MCP hosts still work, as do the entries of later releases. No host is started."""
 import contextlib
 import json
 import pathlib
@@ -206,3 +206,34 @@ def test_init_keeps_the_writes_and_approvals_of_an_entry_without_a_file(develope
         assert operation(client.call('typed', id=7))['id'] == operation(first)['id']
         assert outcome(client.call('merge', NO_WAIT)) == 'awaiting_approval'
     assert developer.methods('claude').count('tools/call') == 1
+
+
+@pytest.mark.long  # it builds the release
+@pytest.mark.parametrize('installs_again', [False, True])
+def test_entries_of_0_11_0_replay(developer: Developer, release_0_11_0: pathlib.Path, installs_again: bool) -> None:
+    """That includes a remote entry that it converted. Uninstall restores each byte."""
+    def call_remote() -> dict:
+        with developer.connect('direct') as client:
+            return dict(client.call('typed', id=8))
+
+    original = developer.files()
+    developer.install(release_0_11_0)
+    rules = '*/typed by id', '*/write for 1h', '*/create_* hold 1h', 'direct/typed by id'
+    developer.counterfoil('mcp', 'init', '--yes', *(f'--protect={rule}' for rule in rules), '--approve', '*/merge')
+    developer.counterfoil('mcp', 'install', '--yes', '--config', 'counterfoil.yaml')
+    installed, first = developer.entries(), developer.calls()
+    remote = call_remote()
+    developer.counterfoil('stop', '--config', 'counterfoil.yaml')
+
+    developer.install(BINARY)
+    if installs_again:
+        developer.counterfoil('mcp', 'install', '--yes', '--config', 'counterfoil.yaml')
+    assert developer.entries() == installed
+    for name, results in developer.calls().items():
+        assert list(map(outcome, results)) == ['replayed', 'replayed', 'unknown', 'awaiting_approval'], name
+        assert [operation(each)['id'] for each in results] == [operation(each)['id'] for each in first[name]]
+    assert call_remote()['content'] == remote['content']
+    # Both remote entries reach the server far.
+    assert [developer.methods(name).count('tools/call') for name in SERVERS] == [3, 4, 3, 3]
+    developer.counterfoil('mcp', 'uninstall', '--yes')
+    assert developer.files() == original
