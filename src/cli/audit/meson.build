@@ -5,5 +5,4 @@ cli_sources += files(
   'cmd_audit.c',
   'cmd_audit_epoch.c',
   'cmd_audit_prove.c',
-  'cmd_audit_show.c',
-  'proof_view.c')
+  'cmd_audit_show.c')

@@ -6,8 +6,9 @@
  */
 #include "cli/admin/admin_call.h"
 #include "cli/op/resolve_prompt.h"
+#include "cli/view/op_labels.h"
+#include "cli/view/op_view.h"
 #include "cli/view/pending_view.h"
-#include "cli/view/unknown_view.h"
 #include "core/text.h"
 
 #include <strings.h>
@@ -309,6 +310,35 @@ static void explain_skip(const char *id, struct str result, struct str state)
 		command_message("%s skipped: there is no such operation", id);
 	else
 		command_message("%s: the store is unavailable; check it with op show", id);
+}
+
+/* Tables of unknown writes, by business key, upstream status and time. */
+
+enum { COLUMNS = 6 };
+
+static void add_probed_row(const struct json_value *item, struct arena *mem, struct table *table)
+{
+	const struct json_value *operation = op_member(item, "operation");
+	const struct str texts[COLUMNS] = {
+		json_member_str(item, "id"),
+		op_business_key(operation, mem),
+		op_member_text(operation, "upstream_status", mem),
+		op_member_text(operation, "created", mem),
+		json_member_str(item, op_member(item, "verdict") ? "verdict" : "result"),
+		json_member_str(item, "reason")};
+
+	table_add(table, texts);
+}
+
+/* The results of op resolve --probe. */
+static void unknown_view_probed(const struct json_value *results, struct arena *mem,
+				struct buf *out)
+{
+	static const struct table_column columns[COLUMNS] = {
+		{"OPERATION", 29}, {"BUSINESS_KEY", 400}, {"STATUS", 6},
+		{"CREATED", 24},   {"VERDICT", 17},	  {"REASON", 1000}};
+
+	op_list_table(results, columns, COLUMNS, add_probed_row, mem, out);
 }
 
 static void take_probed(struct bulk *bulk, const struct json_value *results)

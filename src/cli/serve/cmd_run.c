@@ -1,11 +1,12 @@
 /* counterfoil run: starts a command behind an intercepting proxy that protects its writes. */
 #include "cli/serve/cmd_run.h"
 
+#include "attach/client.h"
+#include "attach/remembered.h"
 #include "base/ca_roots.h"
+#include "cli/command.h"
 #include "cli/local_gateway.h"
 #include "cli/serve/mcp_config.h"
-#include "cli/serve/run_file.h"
-#include "cli/serve/run_finish.h"
 #include "cli/serve/run_gateway.h"
 #include "cli/serve/run_options.h"
 #include "cli/serve/run_summary.h"
@@ -13,13 +14,16 @@
 #include "config/profiles.h"
 #include "config/version.h"
 #include "proxy/process/certificate.h"
+#include "proxy/process/child.h"
 #include "proxy/process/enclosing.h"
 #include "proxy/process/refresh.h"
 #include "proxy/process/roots.h"
+#include "proxy/process/wrappers.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <sys/prctl.h>
 #include <unistd.h>
 
@@ -211,6 +215,105 @@ static int start(char *const *command, struct supervision *run, struct child *ch
 	return supervision_start(run);
 }
 
+/*
+ * Keeps a local run open while its gateway finishes the command's writes (`finish`).
+ *
+ * The run's report says which those are, and outlives a gateway that stops. The gateway ends each
+ * by its deadline. The run has a later one of its own, in case no gateway answers.
+ */
+
+enum {
+	CHECK_MS = 200,
+	CLAIM_MS = 2000,      /* later writes are those of processes that the command left behind */
+	GRACE_MS = 120 * 1000 /* for a resend that is in flight at the deadline */
+};
+
+static void announce(const struct report_finishing *open)
+{
+	command_message("waiting for %zu write%s that the gateway is finishing, until %s at the "
+			"latest; a signal ends the wait",
+			open->count, open->count == 1 ? "" : "s", FORMAT_TIME(open->until_ms));
+}
+
+/* A drill waits for such writes itself, with a shorter `settle`, and judges what was made. */
+static bool is_drilled(void)
+{
+	return getenv(ATTACH_DRILL_VARIABLE) != NULL;
+}
+
+/* A recount moves writes from the report's count to the other, so that is read on both sides. */
+static struct report_finishing count_finishing(const struct run_shared *shared, int64_t before_ms)
+{
+	size_t unlisted = shared->unlisted.finishing;
+	struct report_finishing open = run_report_finishing(&shared->report, before_ms);
+
+	open.count += MAX(unlisted, shared->unlisted.finishing);
+	open.until_ms = MAX(open.until_ms, shared->unlisted.until_ms);
+	return open;
+}
+
+static void await_gateway(struct link *link, struct child *child, int64_t ended_ms)
+{
+	int64_t now_ms = env_wall_ms(&env_machine);
+	struct report_finishing open;
+
+	/* A write that is listed as queued or approved may have become unknown since. */
+	run_summary_review(link);
+	open = count_finishing(link->shared, ended_ms + CLAIM_MS);
+	for (int round = 0; open.count && !child->end_signals && child->channel >= 0 &&
+			    now_ms < time_add(MAX(open.until_ms, ended_ms), GRACE_MS);
+	     round++) {
+		if (round == 1)
+			announce(&open);
+		(void)child_await_second_signal(child, round ? CHECK_MS : 0);
+		(void)link_ask(link, &(struct run_handover){0}, RUN_ASK_REPORT);
+		open = count_finishing(link->shared, ended_ms + CLAIM_MS);
+		now_ms = env_wall_ms(&env_machine);
+	}
+}
+
+/* Under --gateway, a run does not wait. */
+static size_t count_local(const struct run_wrappers *wrappers)
+{
+	return wrappers->data ? wrappers->count : 0;
+}
+
+/* Once the command has exited. A signal ends the wait, also one that the command has had. */
+static void run_finish_await(struct link *link, struct run_wrappers *wrappers, struct child *child)
+{
+	int64_t ended_ms = env_wall_ms(&env_machine);
+
+	if (is_drilled())
+		return;
+	await_gateway(link, child, ended_ms);
+	for (size_t i = 0; i < count_local(wrappers); i++)
+		await_gateway(&wrappers->gateways[i].link, child, ended_ms);
+}
+
+static size_t count_unmade(const struct run_shared *shared)
+{
+	size_t count = count_finishing(shared, INT64_MAX).count;
+
+	return count + shared->unlisted.unmade +
+	       run_report_count(&shared->report, REPORT_UNFINISHED);
+}
+
+/* After the report. Returns the run's wait status, given the command's. */
+[[nodiscard]] static int run_finish_status(const struct link *link,
+					   const struct run_wrappers *wrappers, int status)
+{
+	size_t count = count_unmade(link->shared);
+
+	for (size_t i = 0; i < count_local(wrappers); i++)
+		count += count_unmade(wrappers->gateways[i].link.shared);
+	if (status != 0 || !count || is_drilled())
+		return status;
+	command_message("the command exited 0, but the run fails: %zu write%s with `finish` %s not "
+			"known to have been made",
+			count, count == 1 ? "" : "s", count == 1 ? "is" : "are");
+	return EXIT_NOT_SO << 8; /* a wait status; musl has no W_EXITCODE() */
+}
+
 /* Returns only if the command does not start. For its descendants, only the tunnels go on. */
 static int supervise(char *const *command, struct supervision *run, struct child *child)
 {
@@ -266,6 +369,77 @@ static void warn_of_keyed_profiles(const struct command_call *call)
 				"%.*s writes need an idempotency key or `unique` to be protected",
 				STR_ARG(profile.name));
 	}
+}
+
+/*
+ * Chooses the file of a local run that names none.
+ *
+ * Without --config, a run takes the file of `serve` on its data directory, or else found_file().
+ *
+ * A file brings its own data directory. So that file never takes a run away from the records that
+ * protected it before: those of `serve`, of an enclosing run or of a remembered version 1 file.
+ */
+
+struct chosen_file {
+	const char *path;  /* NULL: it has none, or `serve` applies its own */
+	bool has_no_rules; /* so only --profile protects anything */
+};
+
+static int take_found_file(const char *file, struct attach_client *attach, struct chosen_file *out)
+{
+	const char *enclosing = getenv(RUN_CONFIG_VARIABLE);
+
+	if (getenv(ATTACH_DRILL_VARIABLE))
+		attach->data = getenv(ATTACH_DRILL_VARIABLE);
+	if (!attach->data && enclosing && local_is_same_path(enclosing, file))
+		attach->data = local_named_directory();
+	if (found_file_confirm(file, attach->data, false) != EXIT_DONE)
+		return EXIT_USAGE;
+	command_message("using %s", file);
+	attach->hello.is_found = true;
+	out->path = file;
+	return EXIT_DONE;
+}
+
+/* A nested run would take the profile's host from the file of the run around it. */
+static int check_options(const struct command_call *call)
+{
+	bool has_profile = command_value(call, "--profile");
+
+	if (command_value(call, "--task"))
+		return command_needs_config("--task");
+	if (has_profile && getenv(RUN_CONFIG_VARIABLE)) {
+		command_message("--profile would replace the rules of the enclosing run; add the "
+				"profile to that run, or give this one --config");
+		return EXIT_USAGE;
+	}
+	return !has_profile && command_value(call, "--host") ? command_needs_config("--host")
+							     : EXIT_DONE;
+}
+
+/* May set attach->data. EXIT_DONE, or EXIT_USAGE after a message: the options need a file. */
+[[nodiscard]] static int run_file_choose(const struct command_call *call,
+					 struct attach_client *attach, struct chosen_file *out)
+{
+	const char *data = attach->data ? attach->data : local_user_directory();
+	bool is_under_init = getenv(ATTACH_DRILL_VARIABLE) && !getenv(RUN_CONFIG_VARIABLE);
+	char old_file[PATH_MAX];
+	const char *file = found_file();
+
+	*out = (struct chosen_file){.path = command_value(call, "--config")};
+	if (out->path || is_under_init)
+		return EXIT_DONE;
+	if (attach_choose_serve(attach, data)) {
+		if (file)
+			command_message("using the file of the gateway that serves %s", data);
+		return EXIT_DONE;
+	}
+	if (data && !getenv(ATTACH_DRILL_VARIABLE) && attach_remembers_old_file(data, old_file))
+		return EXIT_DONE; /* mcp_config_prepare() refuses the run */
+	if (file)
+		return take_found_file(file, attach, out);
+	out->has_no_rules = true;
+	return check_options(call);
 }
 
 static int prepare_local(struct supervision *run, const struct command_call *call)

@@ -11,10 +11,7 @@ cli_sources += files(
   'live_report.c',
   'mcp_config.c',
   'run_coverage.c',
-  'run_file.c',
-  'run_finish.c',
   'run_gateway.c',
   'run_summary.c',
   'run_targets.c',
-  'run_task.c',
-  'upstream_change.c')
+  'run_task.c')

@@ -7,5 +7,4 @@ cli_sources += files(
   'pending_view.c',
   'preview_view.c',
   'resolve_view.c',
-  'unknown_view.c',
   'table.c')

@@ -2,7 +2,6 @@ sources += files(
   'changes/changes.c',
   'changes/dropped_hosts.c',
   'changes/index.c',
-  'changes/renamed_caps.c',
   'changes/risks.c',
   'documents.c',
   'gate.c',

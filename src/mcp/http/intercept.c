@@ -6,6 +6,7 @@
  * gateway cannot read is refused.
  */
 #include "core/fingerprint/coding.h"
+#include "core/name_words.h"
 #include "core/text.h"
 #include "gate/caller/access.h"
 #include "gate/caller/session_binding.h"
@@ -15,6 +16,7 @@
 #include "gate/report/intercepted.h"
 #include "gate/tunnel.h"
 #include "gate/upstream/stream_share.h"
+#include "http/inflater.h"
 #include "mcp/protocol/headers.h"
 #include "mcp/protocol/recognise.h"
 #include "mcp/session/intercepted.h"
@@ -361,6 +363,73 @@ static bool is_sign_in(const struct received_request *it)
 	       !it->call.has_header_key && !header(it, "Authorization").len &&
 	       !header(it, "Cookie").len &&
 	       mcp_intercepted_find(it->worker->gate->mcp, it->run, 0, STR(""));
+}
+
+/*
+ * Searches a body that cannot be parsed for a tools/call, in constant memory. An upload is cut off
+ * before the piece that completes that name, so the upstream never receives it.
+ */
+
+/* Together they limit the work that one compressed piece can cause. */
+enum { BLOCK_SIZE = 16 * 1024, BLOCKS_MAX = 16 * 1024 };
+
+struct body_scan {
+	struct body_check check;
+	struct inflater *inflater; /* or NULL */
+	struct mcp_call_search search;
+};
+
+static bool accepts(struct body_check *check, struct str piece)
+{
+	struct body_scan *scan = list_entry(check, struct body_scan, check);
+	enum inflater_result result = INFLATER_HAS_MORE;
+	char block[BLOCK_SIZE];
+
+	if (!scan->inflater)
+		return !mcp_search_call(&scan->search, piece);
+	for (int i = 0; i < BLOCKS_MAX && result == INFLATER_HAS_MORE; i++) {
+		size_t len = sizeof(block);
+
+		if (scan->search.is_other_format)
+			return true;
+		result = inflater_run(scan->inflater, &piece, block, &len);
+		if (mcp_search_call(&scan->search, str_of(block, len)))
+			return false;
+	}
+	return result == INFLATER_NEEDS_INPUT || result == INFLATER_ENDED;
+}
+
+static void release(struct body_check *check)
+{
+	inflater_free(list_entry(check, struct body_scan, check)->inflater);
+}
+
+/* Some clients name a charset or format as the coding. No server can decode those. */
+static bool is_uncompressed(struct str coding)
+{
+	return !coding.len || name_is_among(coding, "identity none binary utf-8 utf8 amz-1.0");
+}
+
+/*
+ * False if the body that has been read may contain a tools/call. If the rest does, the upload fails
+ * with `refusal`, a constant.
+ */
+static bool mcp_scan_body(struct exchange *exchange, struct str coding, const char *refusal)
+{
+	struct body_scan *scan;
+
+	if (exchange->body_check) /* the request is being routed again */
+		return true;
+	scan = arena_alloc(&exchange->mem, sizeof(*scan));
+	if (!scan)
+		return false;
+	*scan = (struct body_scan){
+		.check = {accepts, release, {.status = 400, .detail = refusal}},
+		.inflater = inflater_reads(coding) ? inflater_new() : NULL,
+	};
+	exchange->body_check = &scan->check;
+	return (scan->inflater || is_uncompressed(coding)) &&
+	       accepts(&scan->check, exchange->body_text);
 }
 
 /* A body that was not recognised as MCP, on a host whose tools have rules. */

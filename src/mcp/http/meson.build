@@ -4,5 +4,4 @@ sources += files(
   'http_session.c',
   'intercept.c',
   'intercept_record.c',
-  'intercept_response.c',
-  'intercept_scan.c')
+  'intercept_response.c')

@@ -83,12 +83,6 @@ void mcp_intercepted_review(struct mcp_session *session);
 bool mcp_intercept(struct worker *worker, struct exchange *exchange, bool is_classified,
 		   void (*route)(struct worker *, struct exchange *));
 
-/*
- * intercept_scan.c. False if the body that has been read may contain a tools/call. If the rest
- * does, the upload fails with `refusal`, a constant.
- */
-bool mcp_scan_body(struct exchange *exchange, struct str coding, const char *refusal);
-
 /* What happens to a tools/list result. An extended one also loses the tools that need MCP tasks. */
 enum mcp_list_use {
 	MCP_LIST_IGNORED,

@@ -7,7 +7,6 @@ sources += files(
   'envelope.c',
   'http_response.c',
   'hub_call.c',
-  'input_end.c',
   'intercepted.c',
   'kind.c',
   'mask.c',

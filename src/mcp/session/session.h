@@ -215,10 +215,6 @@ void mcp_call_free(struct mcp_call *call);
 /* The client no longer waits. A write continues; anything else is freed later. */
 void mcp_call_abandon(struct mcp_call *call);
 
-/* input_end.c: the stdio client has closed its input. Review runs after every later change. */
-void mcp_input_end_begin(struct mcp_session *session);
-void mcp_input_end_review(struct mcp_session *session);
-
 /* pool.c: sessions of configured servers, and of own tools if `server` is empty. */
 /* An empty `id` finds the account's shared session. NULL: there is none. */
 struct mcp_session *mcp_pool_find(struct mcp_hub *hub, struct str server, struct str account,

@@ -2,7 +2,6 @@ sources += files(
   'cache.c',
   'connection.c',
   'engine.c',
-  'hosts.c',
   'intake.c',
   'list.c',
   'list_related.c',

@@ -96,9 +96,6 @@ void load_warn(struct load *load, enum warning_audience audience, const char *so
 /* dropped_hosts.c: adds to the warnings of the settings. A failure loses only those. */
 void load_warn_of_dropped_hosts(struct load *load, const char *file);
 
-/* renamed_caps.c: a failure loses only the warning. */
-void load_warn_of_renamed_caps(struct load *load, const char *file);
-
 /* stored_v1/inference.c */
 void load_infer_version_1(struct load *load);
 
