@@ -71,8 +71,7 @@ bool attach_remember(int fd, const char *data, const struct attach_hello *named)
 {
 	struct remembered record;
 	const char **fields = record.fields;
-	bool is_written;
-	struct buf text;
+	[[gnu::cleanup(buf_fini)]] struct buf text = {};
 
 	read_record(data, &record);
 	if (named) {
@@ -85,7 +84,5 @@ bool attach_remember(int fd, const char *data, const struct attach_hello *named)
 	buf_init(&text, sizeof(record.text));
 	for (size_t i = 0; i < FIELD_COUNT; i++)
 		buf_append(&text, fields[i], strlen(fields[i]) + 1);
-	is_written = !text.is_spoiled && pwrite(fd, text.at, text.len, 0) == (ssize_t)text.len;
-	buf_fini(&text);
-	return is_written;
+	return !text.is_spoiled && pwrite(fd, text.at, text.len, 0) == (ssize_t)text.len;
 }

@@ -320,7 +320,7 @@ bool jwt_is_in(struct str text, const struct jwt_rules *rules)
 	while (!is_in && str_split(&text, '.', &part) && text.len) {
 		const struct json_value *issuer;
 		struct json_value *claims;
-		struct arena mem;
+		[[gnu::cleanup(arena_fini)]] struct arena mem = {};
 
 		if (part.len <= rules->issuer.len || part.len > JWT_BYTES_MAX)
 			continue;
@@ -331,7 +331,6 @@ bool jwt_is_in(struct str text, const struct jwt_rules *rules)
 			str_equal(issuer->string, rules->issuer) &&
 			audience_is_ours(find_claim(claims, name), rules->audience) &&
 			!check_required(claims, rules);
-		arena_fini(&mem);
 	}
 	return is_in;
 }

@@ -62,7 +62,7 @@ static const char *service_directory(const char **out_config)
 {
 	static char path[PATH_MAX];
 	struct settings *settings = NULL;
-	struct settings_report report;
+	[[gnu::cleanup(settings_report_fini)]] struct settings_report report = {};
 
 	if (access(SERVICE_CONFIG, F_OK) != 0 && errno == ENOENT)
 		return NULL;
@@ -76,7 +76,6 @@ static const char *service_directory(const char **out_config)
 		*out_config = is_absolute ? SERVICE_CONFIG : NULL;
 	}
 	settings_free(settings);
-	settings_report_fini(&report);
 	return is_absent(path, "keys") ? NULL : path;
 }
 

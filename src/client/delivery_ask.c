@@ -86,7 +86,7 @@ static bool ask(struct delivery *delivery)
 	struct str operation = delivery->entry.operation, token = delivery->entry.step.token;
 	int64_t poll_s = delivery_left(delivery) / 1000;
 	char target[TARGET_MAX];
-	struct buf text;
+	[[gnu::cleanup(buf_fini)]] struct buf text = {};
 	bool is_fine;
 
 	if (delivery->entry.state != ENTRY_OPEN || poll_s < 0)
@@ -107,7 +107,6 @@ static bool ask(struct delivery *delivery)
 		target[text.len] = '\0';
 		is_fine = ask_for(delivery, target, ASK_MS + poll_s * 1000);
 	}
-	buf_fini(&text);
 	return is_fine;
 }
 

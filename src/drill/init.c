@@ -248,14 +248,13 @@ static int write_action(void *context, const struct action *action)
 static int from_description(const struct drill_init_options *options, FILE *out, struct arena *mem)
 {
 	struct drafting drafting = {options, out, mem};
-	struct settings_report report;
+	[[gnu::cleanup(settings_report_fini)]] struct settings_report report = {};
 	int r;
 
 	settings_report_init(&report);
 	r = import(options->openapi, &(struct import_visitor){write_action, &drafting}, &report,
 		   mem);
 	settings_report_print(&report, stderr);
-	settings_report_fini(&report);
 	if (r == 0 && !drafting.count)
 		return unfit("the OpenAPI document has no such write",
 			     str_from(options->write ? options->write : "POST"));

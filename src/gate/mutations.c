@@ -111,8 +111,7 @@ enum problem mutations_route(const struct settings *settings, const struct route
 			     struct str path, const struct action **action, enum access *access)
 {
 	struct endpoint endpoint = {.settings = settings, .routed = routed, .path = path};
-	enum problem problem;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {};
 
 	if (!str_equal(routed->head->method, STR("POST")) || !path.len ||
 	    (*access != ACCESS_BY_METHOD && *access != ACCESS_WRITE))
@@ -126,9 +125,7 @@ enum problem mutations_route(const struct settings *settings, const struct route
 		return PROBLEM_NONE;
 	}
 	arena_init(&mem, settings->limits.request_memory);
-	problem = route_body(&endpoint, &mem, action, access);
-	arena_fini(&mem);
-	return problem;
+	return route_body(&endpoint, &mem, action, access);
 }
 
 /* Of the JSON and of the document in it alike, since either may be the cause. */

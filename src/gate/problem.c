@@ -530,7 +530,7 @@ static const char *lead_of(const struct problem_facts *facts)
 void problem_message(struct buf *out, const struct problem_facts *facts)
 {
 	struct str lead = str_from(lead_of(facts)), rest = str_from(facts->detail);
-	struct buf titled;
+	[[gnu::cleanup(buf_fini)]] struct buf titled = {};
 
 	if (facts->brief) {
 		buf_append_str(out, str_from(facts->brief));
@@ -555,7 +555,6 @@ void problem_message(struct buf *out, const struct problem_facts *facts)
 	rest = buf_str(&titled);
 	buf_printf(out, " %.*s%.*s", (int)str_index(rest, STR(" " NOT_SENT)), rest.at,
 		   STR_ARG(str_after(rest, STR(" " NOT_SENT))));
-	buf_fini(&titled);
 }
 
 /* The error categories that Stripe, OpenAI and Anthropic SDKs know. */

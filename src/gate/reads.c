@@ -199,14 +199,13 @@ bool reads_may_override(const struct settings *settings, const struct routed_req
 	const struct multipart_filter filter = {note_override, &found};
 	struct fingerprint_error unused;
 	struct media_type type;
-	struct buf rest;
+	[[gnu::cleanup(buf_fini)]] struct buf rest = {};
 
 	buf_init(&rest, max_body ? max_body : settings->limits.max_body);
 	if (access == ACCESS_BY_METHOD && /* an uploaded file may mention _method */
 	    (!reads_media_type(routed->head, &type) || media_type_kind(&type) != BODY_MULTIPART ||
 	     multipart_canonical_without(routed->body, &type, &filter, &rest, &unused) != 0))
 		found = true;
-	buf_fini(&rest);
 	return found;
 }
 

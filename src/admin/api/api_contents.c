@@ -45,7 +45,7 @@ void api_find_with_preview(struct api_call *call, const struct operation_id *id,
 static struct str visible_held_previews(struct api_call *call)
 {
 	struct str lines = call->command.find.held_previews, line, visible;
-	struct arena scratch;
+	[[gnu::cleanup(arena_fini)]] struct arena scratch = {};
 	[[gnu::cleanup(buf_fini)]] struct buf out = {.max = STORE_HELD_BYTES_MAX};
 
 	arena_init(&scratch, INT32_MAX); /* the store limits the lines */
@@ -58,7 +58,6 @@ static struct str visible_held_previews(struct api_call *call)
 			buf_printf(&out, "%s%.*s", out.len ? "\n" : "", STR_ARG(line));
 	}
 	visible = out.is_spoiled ? STR("") : arena_str(&call->exchange->mem, buf_str(&out));
-	arena_fini(&scratch);
 	return visible;
 }
 

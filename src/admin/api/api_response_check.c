@@ -56,7 +56,7 @@ static void answer(struct api_call *call, struct str real)
 	const struct response_check *check = call->state;
 	bool is_tool_call = str_equal(check->write.method, STR(TOOL_CALL_METHOD));
 	struct json_writer json;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {};
 	struct buf body;
 
 	arena_init(&mem, INT32_MAX); /* both responses are bounded */
@@ -68,7 +68,6 @@ static void answer(struct api_call *call, struct str real)
 				     decision_result_of(is_tool_call, real, &mem), &mem));
 	json_put_boolean(&json, "uncompared", !real.len);
 	json_close_object(&json);
-	arena_fini(&mem);
 	api_json_end(call, 200, &body);
 }
 

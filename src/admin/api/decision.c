@@ -137,7 +137,7 @@ static bool has_opened_budget(const struct settings *settings,
 {
 	const struct action *action = operation_action(settings, operation);
 	struct response_facts facts;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {};
 
 	if (operation->state != STATE_COMPLETED || !operation->answer.status)
 		return false;
@@ -145,7 +145,6 @@ static bool has_opened_budget(const struct settings *settings,
 		return true;
 	arena_init(&mem, settings->limits.request_memory);
 	response_read(action, STR("application/json"), operation->answer.body, &mem, &facts);
-	arena_fini(&mem);
 	return facts.budget_id.len > 0;
 }
 

@@ -92,7 +92,7 @@ int call_request_read(const struct command_call *call, struct arena *mem,
 		.same_account = call->options[CALL_SAME_ACCOUNT] != NULL,
 		.output = call->options[CALL_OUTPUT],
 	};
-	struct buf headers;
+	[[gnu::cleanup(buf_fini)]] struct buf headers = {};
 	int r;
 
 	buf_init(&headers, COMMAND_VALUES_MAX * CALL_HEADER_FILE_MAX);
@@ -109,7 +109,6 @@ int call_request_read(const struct command_call *call, struct arena *mem,
 	request.headers = arena_str(mem, buf_str(&headers));
 	if (r == EXIT_DONE && (headers.is_spoiled || !request.headers.at))
 		r = no_memory();
-	buf_fini(&headers);
 	read_way(call, &request.web);
 	*out_request = request;
 	return r;

@@ -213,13 +213,12 @@ static int load_scenarios(const struct command_call *call, struct arena *mem,
 	int status = EXIT_DONE;
 
 	for (size_t i = 0; i < call->operand_count; i++) {
-		struct settings_report report;
+		[[gnu::cleanup(settings_report_fini)]] struct settings_report report = {};
 		int r;
 
 		settings_report_init(&report);
 		r = scenario_load(call->operands[i], &override, mem, &scenarios[i], &report);
 		settings_report_print(&report, stderr);
-		settings_report_fini(&report);
 		if (r != 0)
 			status = EXIT_USAGE;
 	}

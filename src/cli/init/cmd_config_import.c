@@ -99,7 +99,7 @@ static int print_import(const struct command_call *call, const struct import_rul
 		.rules = rules,
 		.rule_count = rule_count,
 	};
-	struct settings_report report;
+	[[gnu::cleanup(settings_report_fini)]] struct settings_report report = {};
 	[[gnu::cleanup(buf_fini)]] struct buf out = {.max = SETTINGS_FILE_MAX};
 	int r;
 
@@ -111,7 +111,6 @@ static int print_import(const struct command_call *call, const struct import_rul
 		settings_report_print(&report, stderr);
 	else
 		command_message("the import ran out of memory; split the document");
-	settings_report_fini(&report);
 	return r == 0 ? EXIT_DONE : EXIT_USAGE;
 }
 

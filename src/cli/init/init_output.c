@@ -49,7 +49,7 @@ static int save(const char *file, const struct buf *text)
 	bool is_written = out && fwrite(text->at, 1, text->len, out) == text->len;
 	const struct settings_override named = {.is_background = true, .trust.origin = FILE_NAMED};
 	struct settings *settings = NULL;
-	struct settings_report report;
+	[[gnu::cleanup(settings_report_fini)]] struct settings_report report = {};
 	int r;
 
 	if ((out && fclose(out) != 0) || !is_written) {
@@ -61,7 +61,6 @@ static int save(const char *file, const struct buf *text)
 	settings_report_init(&report);
 	r = settings_parse(buf_str(text), file, &named, &settings, &report);
 	settings_report_print(&report, stderr);
-	settings_report_fini(&report);
 	settings_free(settings);
 	if (r != 0)
 		command_message("wrote %s; correct the lines above before you use it", file);

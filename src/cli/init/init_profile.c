@@ -16,11 +16,10 @@ static struct settings *load(const struct profile *profile, struct arena *mem)
 		"version: 2\nupstreams: {default: {url: \"https://api.example\", profile: %.*s}}",
 		STR_ARG(profile->name));
 	struct settings *settings = NULL;
-	struct settings_report unused;
+	[[gnu::cleanup(settings_report_fini)]] struct settings_report unused = {};
 
 	settings_report_init(&unused);
 	(void)settings_parse(text, "init", NULL, &settings, &unused);
-	settings_report_fini(&unused);
 	return settings;
 }
 

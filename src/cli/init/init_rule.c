@@ -255,7 +255,7 @@ static const char *parse(struct str text, const char *file,
 			 const struct settings_override *override, struct arena *mem,
 			 struct settings **out_settings)
 {
-	struct settings_report report;
+	[[gnu::cleanup(settings_report_fini)]] struct settings_report report = {};
 	struct str wrong = {0};
 	int r;
 
@@ -263,7 +263,6 @@ static const char *parse(struct str text, const char *file,
 	r = settings_parse(text, file ? file : "init", override, out_settings, &report);
 	if (r != 0 && report.count)
 		wrong = arena_printf(mem, "%s; %s", report.errors[0].what, report.errors[0].mend);
-	settings_report_fini(&report);
 	return r != 0 && !wrong.at ? TOO_LONG : wrong.at;
 }
 

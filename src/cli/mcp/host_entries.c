@@ -67,7 +67,7 @@ static bool may_hide_servers(const char *path, const struct host_place *place,
 bool host_entries_rewrite(const struct rewrite *rewrite, const char *path, struct str text,
 			  struct buf *listing, bool *out_is_unknown, struct buf *out)
 {
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {};
 	struct document document = {.text = text, .format = format_of(path, text), .mem = &mem};
 	struct rewrite with_host = *rewrite;
 	struct host_settings host;
@@ -100,14 +100,13 @@ bool host_entries_rewrite(const struct rewrite *rewrite, const char *path, struc
 			*out_is_unknown = true;
 	}
 	host_settings_fini(&host);
-	arena_fini(&mem);
 	return r == 0 || r == REWRITE_NO_LIST;
 }
 
 void host_entries_visit(const char *path, struct str text,
 			void (*report)(void *owner, const struct rewrite_entry *entry), void *owner)
 {
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {};
 	struct document document = {.text = text, .format = format_of(path, text), .mem = &mem};
 	[[gnu::cleanup(buf_fini)]] struct buf unused = {.max = 0};
 
@@ -115,7 +114,6 @@ void host_entries_visit(const char *path, struct str text,
 	if (document_read(&document) == 0)
 		(void)rewrite_servers(&(struct rewrite){.report = report, .owner = owner},
 				      &document, &unused);
-	arena_fini(&mem);
 }
 
 void host_print(const char *format, ...)

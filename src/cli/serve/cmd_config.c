@@ -103,12 +103,11 @@ static bool reload_as_profile(const char *file, bool is_certain, struct settings
 static bool is_valid_profile(const char *file)
 {
 	struct settings *settings = NULL;
-	struct settings_report report;
+	[[gnu::cleanup(settings_report_fini)]] struct settings_report report = {};
 	bool is_valid;
 
 	settings_report_init(&report);
 	is_valid = reload_as_profile(file, false, &settings, &report) && settings;
-	settings_report_fini(&report);
 	settings_free(settings);
 	return is_valid;
 }
@@ -117,7 +116,7 @@ static int run_check(const struct command_call *call)
 {
 	const char *file = call->operands[0];
 	struct settings *settings;
-	struct settings_report report;
+	[[gnu::cleanup(settings_report_fini)]] struct settings_report report = {};
 	bool is_profile;
 	int r;
 
@@ -145,7 +144,6 @@ static int run_check(const struct command_call *call)
 			       ? " as a profile"
 			       : " as a profile, whose user supplies the url",
 		       report.warnings ? ", but has WARNINGS" : "");
-	settings_report_fini(&report);
 	settings_free(settings);
 	return r == 0 ? EXIT_DONE : EXIT_USAGE;
 }

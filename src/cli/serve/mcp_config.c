@@ -47,7 +47,7 @@ static int load(struct attach_hello *hello, const char *data, struct settings **
 		.is_background = true,
 		.trust = {hello->is_found ? FILE_FOUND : FILE_NAMED, data},
 		.upstream = hello->upstream[0] ? hello->upstream : NULL};
-	struct settings_report report;
+	[[gnu::cleanup(settings_report_fini)]] struct settings_report report = {};
 	int r;
 
 	buf_init(&used, sizeof(hello->environment));
@@ -56,7 +56,6 @@ static int load(struct attach_hello *hello, const char *data, struct settings **
 			  &report);
 	if (r != 0)
 		settings_report_print(&report, stderr);
-	settings_report_fini(&report);
 	r = r == 0 ? pass_environment(hello, &used) : EXIT_USAGE;
 	buf_fini_wiped(&used);
 	return r;
@@ -183,14 +182,13 @@ struct settings *mcp_config_peek(const char *file, char *out_data)
 	const struct settings_override overrides = {.is_background = true,
 						    .trust.origin = FILE_FOUND};
 	struct settings *settings = NULL;
-	struct settings_report unused;
+	[[gnu::cleanup(settings_report_fini)]] struct settings_report unused = {};
 	char path[PATH_MAX];
 
 	settings_report_init(&unused);
 	if (realpath(file, path) && settings_load(path, &overrides, &settings, &unused) == 0 &&
 	    out_data)
 		find_data(settings, path, out_data);
-	settings_report_fini(&unused);
 	return settings;
 }
 

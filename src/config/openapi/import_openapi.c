@@ -68,14 +68,13 @@ int import_open(struct import *import, const struct str *text, const char *name)
 /* Does a text pass the check of configurations? 0, SETTINGS_WRONG, FAIL_MEMORY. */
 static int passes(struct str text)
 {
-	struct settings_report ignored;
+	[[gnu::cleanup(settings_report_fini)]] struct settings_report ignored = {};
 	struct settings *settings = NULL;
 	int r;
 
 	settings_report_init(&ignored);
 	r = settings_parse(text, "import", NULL, &settings, &ignored);
 	settings_free(settings);
-	settings_report_fini(&ignored);
 	return r == FAIL_LIMIT ? SETTINGS_WRONG : r;
 }
 

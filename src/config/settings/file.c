@@ -367,7 +367,7 @@ bool settings_stored_without_file(struct str stored)
 
 bool settings_file_has_changed(const struct settings *settings, const char *file)
 {
-	struct settings_report unused;
+	[[gnu::cleanup(settings_report_fini)]] struct settings_report unused = {};
 	struct stat status;
 	struct buf text;
 	bool has_changed;
@@ -379,7 +379,6 @@ bool settings_file_has_changed(const struct settings *settings, const char *file
 	has_changed = file_read(file, &text, &unused) == 0 &&
 		      digest_of(buf_str(&text)) != settings->project.text;
 	buf_fini_wiped(&text);
-	settings_report_fini(&unused);
 	return has_changed;
 }
 

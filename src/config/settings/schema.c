@@ -396,7 +396,7 @@ static void write_section(struct json_writer *json, const char *section)
 int settings_write_schema(FILE *out)
 {
 	struct json_writer json;
-	struct buf text;
+	[[gnu::cleanup(buf_fini)]] struct buf text = {};
 	bool is_whole;
 
 	json_begin_object(&json, &text, SCHEMA_MAX);
@@ -410,6 +410,5 @@ int settings_write_schema(FILE *out)
 	json_close_object(&json);
 	is_whole = !text.is_spoiled;
 	fprintf(out, "%.*s\n", STR_ARG(buf_str(&text)));
-	buf_fini(&text);
 	return is_whole ? 0 : fail(FAIL_MEMORY);
 }

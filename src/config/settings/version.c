@@ -111,7 +111,7 @@ void version_check(struct reading *reading)
 static struct node *read_with(const char *file, const char *name, struct arena *mem)
 {
 	struct str first = str_of(name, strcspn(name, "."));
-	struct settings_report unused;
+	[[gnu::cleanup(settings_report_fini)]] struct settings_report unused = {};
 	struct node *root = NULL, *setting = NULL;
 	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = SETTINGS_FILE_MAX + 1};
 
@@ -119,7 +119,6 @@ static struct node *read_with(const char *file, const char *name, struct arena *
 	if (file_read(file, &text, &unused) == 0 && str_contains(buf_str(&text), first) &&
 	    yaml_read(buf_str(&text), file, mem, &unused, &root) == 0)
 		setting = node_at(root, name);
-	settings_report_fini(&unused);
 	return setting ? root : NULL;
 }
 

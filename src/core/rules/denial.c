@@ -23,15 +23,12 @@ static struct str quote(struct str text);
 
 bool denial_is_in_result(struct str result)
 {
-	struct arena trees;
-	bool is_found;
+	[[gnu::cleanup(arena_fini)]] struct arena trees = {};
 
 	if (!str_contains(result, STR("false")))
 		return false;
 	arena_init(&trees, TREE_FIXED_MEMORY + TREE_FACTOR * result.len);
-	is_found = find_in_result(response_json(STR(""), result, &trees, NULL), &trees).object;
-	arena_fini(&trees);
-	return is_found;
+	return find_in_result(response_json(STR(""), result, &trees, NULL), &trees).object;
 }
 
 struct str denial_condition(struct str body, bool is_tool_result, struct arena *mem)
@@ -39,7 +36,7 @@ struct str denial_condition(struct str body, bool is_tool_result, struct arena *
 	const struct json_value *response, *flag;
 	struct str condition = STR("");
 	struct denial denial;
-	struct arena trees;
+	[[gnu::cleanup(arena_fini)]] struct arena trees = {};
 
 	arena_init(&trees, TREE_FIXED_MEMORY + TREE_FACTOR * body.len);
 	response = response_json(STR(""), body, &trees, NULL);
@@ -51,7 +48,6 @@ struct str denial_condition(struct str body, bool is_tool_result, struct arena *
 	else if (is_tool_result && flag && flag->type == JSON_TRUE)
 		condition = arena_printf(mem, "{at: " TEXT_POINTER ", contains: \"%.*s\"}",
 					 STR_ARG(quote(json_str_at(response, STR(TEXT_POINTER)))));
-	arena_fini(&trees);
 	return condition;
 }
 

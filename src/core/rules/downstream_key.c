@@ -126,7 +126,7 @@ static int look(struct str body, struct str field, bool *out_is_empty, struct st
 {
 	struct json_value *value, *member;
 	struct json_error error;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {};
 	int r;
 
 	if (body.len > SIZE_MAX / READ_FACTOR - READ_SPARE)
@@ -141,7 +141,6 @@ static int look(struct str body, struct str field, bool *out_is_empty, struct st
 		*out_is_empty = value->object.count == 0;
 	if (r == 0 && member)
 		*out_old = source_of(body, member);
-	arena_fini(&mem);
 	return r;
 }
 
@@ -182,7 +181,7 @@ static int splice_form(struct str body, struct str field, const char *key, struc
 {
 	struct query_pair pair;
 	struct str name, unused;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {};
 	int r = 0;
 
 	form_encode(field, out);
@@ -195,7 +194,6 @@ static int splice_form(struct str body, struct str field, const char *key, struc
 		(void)buf_append_byte(out, '&');
 		(void)buf_append_str(out, pair.text);
 	}
-	arena_fini(&mem);
 	if (r != 0)
 		return r < 0 ? r : DOWNSTREAM_KEY_NO_PLACE;
 	return out->is_spoiled ? FAIL_LIMIT : 0;

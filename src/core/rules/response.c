@@ -107,7 +107,7 @@ void response_read(const struct action *action, struct str content_type, struct 
 		   struct arena *mem, struct response_facts *out_facts)
 {
 	struct json_value *value;
-	struct arena trees;
+	[[gnu::cleanup(arena_fini)]] struct arena trees = {};
 	bool is_declared;
 
 	*out_facts = (struct response_facts){.has_failed = false};
@@ -122,7 +122,6 @@ void response_read(const struct action *action, struct str content_type, struct 
 	else if (is_declared && content_of(body).len)
 		out_facts->is_unclear =
 			has_conditions(&action->response) || action->job.is_declared;
-	arena_fini(&trees);
 }
 
 /* The text or number at the pointer; empty: there is none that can be kept. */
@@ -373,7 +372,7 @@ static struct evaluation evaluate_text(const struct rule_condition *condition,
 	struct str source = json_str_at(value, condition->pointer);
 	struct rule_condition inner = *condition;
 	struct evaluation result = {0};
-	struct arena tree;
+	[[gnu::cleanup(arena_fini)]] struct arena tree = {};
 
 	inner.pointer = condition->inner;
 	arena_init(&tree, TREE_FIXED_MEMORY + TREE_FACTOR * source.len);
@@ -387,7 +386,6 @@ static struct evaluation evaluate_text(const struct rule_condition *condition,
 		result.is_undecidable = str_starts_with(content_of(source), STR("{"));
 	result.is_undecidable |=
 		json_is_uncertain_at(value, condition->pointer) && !is_repaired_text(text);
-	arena_fini(&tree);
 	return result;
 }
 
@@ -415,7 +413,7 @@ bool conditions_match_rpc_error(const struct rule_conditions *conditions, struct
 {
 	const struct json_value *value;
 	bool matches = false;
-	struct arena tree;
+	[[gnu::cleanup(arena_fini)]] struct arena tree = {};
 
 	arena_init(&tree, TREE_FIXED_MEMORY + TREE_FACTOR * error.len);
 	value = response_json(STR(""), error, &tree, NULL);
@@ -429,7 +427,6 @@ bool conditions_match_rpc_error(const struct rule_conditions *conditions, struct
 		matches |= !rest.pointer.at || (condition_holds(&rest, value) &&
 						!condition_is_undecidable(&rest, value));
 	}
-	arena_fini(&tree);
 	return matches;
 }
 

@@ -51,7 +51,7 @@ void late_check(const struct late *late, const struct scenario *scenario, struct
 		return; /* they are gone */
 	for (const struct late_count *kept = late->counts; kept; kept = kept->next) {
 		char why[COUNT_WHY_MAX];
-		struct arena own;
+		[[gnu::cleanup(arena_fini)]] struct arena own = {};
 		int64_t count;
 
 		if (kept->result->verdict != DRILL_PASS)
@@ -60,6 +60,5 @@ void late_check(const struct late *late, const struct scenario *scenario, struct
 		if (count_look(scenario, kept->effects, &kept->names, &own, &count, why) == 0 &&
 		    count > kept->count)
 			fail_late(kept, count, mem);
-		arena_fini(&own);
 	}
 }

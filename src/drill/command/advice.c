@@ -108,7 +108,7 @@ static struct repeat_difference difference_of_repeat(const struct trace *trace,
 		for (size_t j = 0; j <= trace->fault_event; j++) {
 			const struct traced_request *earlier = &trace->events[j].request;
 			struct differences list;
-			struct arena scratch;
+			[[gnu::cleanup(arena_fini)]] struct arena scratch = {};
 			size_t count;
 
 			if (!is_accepted_on(trace, route, j) || !may_repeat(trace, j, i))
@@ -121,7 +121,6 @@ static struct repeat_difference difference_of_repeat(const struct trace *trace,
 				closest = describe(&list, !str_equal(earlier->path, later->path),
 						   mem);
 			}
-			arena_fini(&scratch);
 		}
 	}
 	return closest;

@@ -104,7 +104,7 @@ static bool well_known_is_inference(const struct settings *settings,
 	struct str coding = http_request_value(&exchange->request, STR("Content-Encoding")), body;
 	struct fingerprint_error unused;
 	[[gnu::cleanup(buf_fini)]] struct buf decoded = {.max = 0};
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {};
 	struct media_type type;
 	bool is_inference;
 
@@ -116,7 +116,6 @@ static bool well_known_is_inference(const struct settings *settings,
 		inference_is_request(sent_path(exchange), body, &mem) &&
 		reads_media_type(&exchange->request, &type) &&
 		(media_type_kind(&type) == BODY_JSON || !reads_form_has_override(body, &mem));
-	arena_fini(&mem);
 	return is_inference;
 }
 

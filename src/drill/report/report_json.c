@@ -66,7 +66,7 @@ void report_json(const struct drill_report *report, struct buf *out)
 {
 	struct report_counts counts = report_count(report);
 	struct json_writer json;
-	struct buf text;
+	[[gnu::cleanup(buf_fini)]] struct buf text = {};
 
 	json_begin_object(&json, &text, out->max);
 	json_put_text(&json, "program", report->program_version);
@@ -94,5 +94,4 @@ void report_json(const struct drill_report *report, struct buf *out)
 	terminal_append_json(out, buf_str(&text));
 	buf_append_byte(out, '\n');
 	out->is_spoiled |= text.is_spoiled;
-	buf_fini(&text);
 }

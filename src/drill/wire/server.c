@@ -180,14 +180,13 @@ static bool ask(struct server *server, struct target_answer *out_answer, struct 
 static bool is_ready(struct server *server)
 {
 	struct target_answer answer;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {};
 	bool is_ready;
 
 	arena_init(&mem, TARGET_REQUEST_MAX + TARGET_BODY_MAX + TARGET_HEAD_MAX);
 	is_ready = ask(server, &answer, &mem) && answer.end == TARGET_ANSWERED;
 	if (is_ready && server->scenario->server.ready_get.len)
 		is_ready = answer.status >= 200 && answer.status < 300;
-	arena_fini(&mem);
 	return is_ready;
 }
 

@@ -128,7 +128,7 @@ static int add_sent(const struct settings *settings, const struct action *action
 {
 	struct json_writer json;
 	struct str text = {0};
-	struct buf out;
+	[[gnu::cleanup(buf_fini)]] struct buf out = {};
 
 	require(shown->len > 2);
 	json_begin_object(&json, &out, SENT_MAX);
@@ -145,7 +145,6 @@ static int add_sent(const struct settings *settings, const struct action *action
 	if (!out.is_spoiled)
 		text = arena_printf(mem, "%.*s,\"sent\":%.*s}", (int)shown->len - 1, shown->at,
 				    STR_ARG(buf_str(&out)));
-	buf_fini(&out);
 	if (!text.at)
 		return FAIL_MEMORY;
 	*shown = text;

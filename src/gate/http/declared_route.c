@@ -114,7 +114,7 @@ static bool may_have_key_in_body(const struct policy *policy, struct exchange *e
 				 struct str *out_key)
 {
 	struct payload payload;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {};
 	struct str key;
 	int r;
 
@@ -126,7 +126,6 @@ static bool may_have_key_in_body(const struct policy *policy, struct exchange *e
 	r = payload_field(&payload, policy->action->token_pointer, &mem, &key);
 	if (r == 0 && key.len <= TOKEN_MAX)
 		*out_key = arena_str(&exchange->mem, key);
-	arena_fini(&mem);
 	return r <= 0 || payload.is_unreadable;
 }
 

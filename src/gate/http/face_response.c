@@ -207,7 +207,7 @@ static bool stripe_error_add(int status, struct str body, struct buf *out)
 {
 	struct json_value *document;
 	struct json_writer json;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {};
 	bool is_needed;
 
 	arena_init(&mem, PARSE_FIXED_MEMORY + PARSE_MEMORY_PER_BYTE * body.len);
@@ -222,7 +222,6 @@ static bool stripe_error_add(int status, struct str body, struct buf *out)
 		write_error(&json, status, body);
 		json_close_object(&json);
 	}
-	arena_fini(&mem);
 	return is_needed;
 }
 
@@ -232,7 +231,7 @@ static void answer_whole(struct request *request)
 		unmarking_request_of(&request->policy, request->owner);
 	struct str body = request->result.body;
 	[[gnu::cleanup(buf_fini)]] struct buf headers = {.max = ANSWER_HEAD_MAX};
-	struct buf error;
+	[[gnu::cleanup(buf_fini)]] struct buf error = {};
 
 	stored_encoding_adapt(http_of(request), request->policy.max_response, request->mem,
 			      &request->result.headers, &body);
@@ -248,7 +247,6 @@ static void answer_whole(struct request *request)
 		exchange_abort(request->owner);
 	else
 		trailers_answer(request->owner, request->result.status, buf_str(&headers), body);
-	buf_fini(&error);
 }
 
 /* SDKs follow these redirects with a GET, and report its 200 as the result of the write. */

@@ -169,8 +169,7 @@ static struct recording *begin_compared(struct pass_record *record, struct recor
 	const struct exchange *exchange = request->owner;
 	struct payload payload = {.query = request->input.parts.query, .body = request->input.body};
 	const struct hash digest = hasher_result(&record->bytes);
-	struct recording *recording;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {};
 
 	arena_init(&mem, request->policy.settings->limits.request_memory);
 	write.is_large = record->is_large;
@@ -179,9 +178,7 @@ static struct recording *begin_compared(struct pass_record *record, struct recor
 	if (record->is_large ||
 	    operations_read_fields(&request->policy, &exchange->request, &mem, &payload) == 0)
 		write.payload = &payload;
-	recording = recording_begin(request->worker, &write);
-	arena_fini(&mem);
-	return recording;
+	return recording_begin(request->worker, &write);
 }
 
 void pass_record_begin(struct pass_record *record)

@@ -21,7 +21,7 @@ void problem_detect_protocol(const struct settings *settings, struct exchange *e
 			     struct problem_facts *facts)
 {
 	struct payload payload;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {};
 	struct str body = exchange->body_text, unused;
 
 	problem_apply_settings(settings, facts);
@@ -43,5 +43,4 @@ void problem_detect_protocol(const struct settings *settings, struct exchange *e
 
 		facts->rpc_id = id.len ? id : STR("null");
 	}
-	arena_fini(&mem);
 }

@@ -79,7 +79,7 @@ void intercepted_name_operation(const struct exchange *exchange, struct str body
 {
 	const struct generation *generation = interception_generation(interception_of(exchange));
 	struct operation_names names = exchange->operations;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {};
 
 	if (!generation || !str_equal(exchange->request.method, STR("POST")))
 		return;
@@ -92,7 +92,6 @@ void intercepted_name_operation(const struct exchange *exchange, struct str body
 				.operations;
 	if (names.kind == OPERATIONS_ONE)
 		report_place_set_operation(place, names.text);
-	arena_fini(&mem);
 }
 
 /* It has no action, but its path may resemble one whose parameters are secret. */

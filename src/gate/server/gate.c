@@ -135,12 +135,11 @@ static void keep_memory_secret(void)
 static int load_no_settings(struct gate *gate)
 {
 	const struct settings_override overrides = {.is_background = true};
-	struct settings_report report;
+	[[gnu::cleanup(settings_report_fini)]] struct settings_report report = {};
 	int r;
 
 	settings_report_init(&report);
 	r = settings_load(NULL, &overrides, &gate->no_settings, &report);
-	settings_report_fini(&report);
 	return r == 0 ? 0 : fail(FAIL_MEMORY);
 }
 
@@ -363,7 +362,7 @@ static bool reload(struct gate *gate, struct str server, bool needs_file)
 	bool is_reloaded = false;
 	struct settings *settings = NULL;
 	struct settings_hold *hold;
-	struct settings_report report;
+	[[gnu::cleanup(settings_report_fini)]] struct settings_report report = {};
 	const char *against = against_reload(gate, needs_file);
 	char why[PROJECT_WHY_SIZE] = "";
 
@@ -402,7 +401,6 @@ static bool reload(struct gate *gate, struct str server, bool needs_file)
 		put_in_force(gate, hold);
 		is_reloaded = true;
 	}
-	settings_report_fini(&report);
 	return is_reloaded;
 }
 

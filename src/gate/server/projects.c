@@ -138,7 +138,7 @@ static int read_file(const struct project *project, struct settings **out_settin
 {
 	const struct project_source *source = &project->source;
 	struct settings_override overrides = project->gate->overrides;
-	struct settings_report report;
+	[[gnu::cleanup(settings_report_fini)]] struct settings_report report = {};
 	struct settings *loaded;
 	bool is_shared;
 	int r;
@@ -168,7 +168,6 @@ static int read_file(const struct project *project, struct settings **out_settin
 	if (r == SETTINGS_WRONG && report.count)
 		snprintf(why, PROJECT_WHY_SIZE, "%s:%zu: %s; %s", report.errors->source,
 			 report.errors->line, report.errors->what, report.errors->mend);
-	settings_report_fini(&report);
 	return r < 0 ? out_of_memory(why) : r;
 }
 

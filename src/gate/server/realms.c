@@ -317,7 +317,7 @@ static struct settings *load_previous(const struct assignment *assignment,
 	const struct settings_override overrides = {.is_background = true,
 						    .environment = source->environment};
 	struct settings *previous = NULL;
-	struct settings_report unused;
+	[[gnu::cleanup(settings_report_fini)]] struct settings_report unused = {};
 
 	for (size_t i = 0; i < assignment->uses.buf.len / sizeof(struct use); i++) {
 		const struct use use = use_at(&assignment->uses.buf, i);
@@ -327,7 +327,6 @@ static struct settings *load_previous(const struct assignment *assignment,
 	}
 	settings_report_init(&unused);
 	settings_load(source->previous_file, &overrides, &previous, &unused);
-	settings_report_fini(&unused);
 	return previous;
 }
 

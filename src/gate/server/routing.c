@@ -85,7 +85,7 @@ static void read_operations(const struct settings *settings, struct exchange *ex
 			    struct str body)
 {
 	struct operation_names *names = &exchange->operations;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {};
 
 	arena_init(&mem, settings->limits.request_memory);
 	*names = operations_read(settings, exchange->upstream, &exchange->request, body, &mem)
@@ -94,7 +94,6 @@ static void read_operations(const struct settings *settings, struct exchange *ex
 		names->text = arena_str(&exchange->mem, names->text);
 		names->kind = names->text.at ? names->kind : OPERATIONS_HIDDEN;
 	}
-	arena_fini(&mem);
 }
 
 /* JSON or a form may name its operation at its end, so even a large one is read. */

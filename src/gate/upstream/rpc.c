@@ -165,7 +165,7 @@ enum rpc_result rpc_result_of(struct forward *forward)
 	bool has_classes = error_classes_exist(policy);
 	enum rpc_result result = RPC_NO_ERROR;
 	struct str body = STR("");
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {};
 
 	if ((forward->status / 100 != 2 && !has_classes) || policy_is_inbox(policy))
 		return RPC_NO_ERROR;
@@ -180,6 +180,5 @@ enum rpc_result rpc_result_of(struct forward *forward)
 	forward->has_error_class = result != RPC_NO_ERROR;
 	if (result == RPC_NO_ERROR)
 		result = read_protocol(forward, body, &mem);
-	arena_fini(&mem);
 	return result;
 }

@@ -176,7 +176,7 @@ void searched_values_check_pattern(struct gate *gate, const struct sent_write *w
 	const struct searched_value *value;
 	char why[WHY_SIZE];
 	struct log_line line;
-	struct arena scratch;
+	[[gnu::cleanup(arena_fini)]] struct arena scratch = {};
 
 	arena_init(&scratch, write->policy->settings->limits.request_memory);
 	value = find_untested(write, &scratch);
@@ -195,7 +195,6 @@ void searched_values_check_pattern(struct gate *gate, const struct sent_write *w
 		log_text(&line, "why", why);
 		log_end(&line);
 	}
-	arena_fini(&scratch);
 }
 
 /* This runs for every write, so it rules out the usual cases without parsing the body. */

@@ -86,7 +86,7 @@ void mcp_http_send_metadata(struct mcp_http *http)
 	const struct settings *settings = http->generation->settings;
 	struct str path = settings->mcp.resource.target;
 	struct json_writer json;
-	struct buf out;
+	[[gnu::cleanup(buf_fini)]] struct buf out = {};
 
 	while (path.len && path.at[path.len - 1] == '/')
 		path.len--;
@@ -99,7 +99,6 @@ void mcp_http_send_metadata(struct mcp_http *http)
 	json_raw(&json, STR("[\"header\"]"));
 	json_close_object(&json);
 	mcp_http_finish(http, out.is_spoiled ? 0 : 200, buf_str(&out));
-	buf_fini(&out);
 }
 
 static void write_challenge(struct mcp_http *http)

@@ -67,8 +67,7 @@ static struct recording *begin_compared(struct mcp_call *call, struct recorded_w
 	const struct attach_hello *hello = &call->session->hello;
 	struct payload payload = {.body = SPAN_AT(call->message.params, "arguments")};
 	struct report_item line = {.place = write.place};
-	struct recording *recording;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {};
 
 	arena_init(&mem, write.policy->settings->limits.request_memory);
 	payload.json = json_parse(payload.body, &mem);
@@ -81,9 +80,7 @@ static struct recording *begin_compared(struct mcp_call *call, struct recorded_w
 		if (line.kind)
 			run_report_add(enclosing->report, &line);
 	}
-	recording = recording_begin(call->session->hub->worker, &write);
-	arena_fini(&mem);
-	return recording;
+	return recording_begin(call->session->hub->worker, &write);
 }
 
 struct recording *mcp_record_begin(struct mcp_call *call, struct recorded_write *write)

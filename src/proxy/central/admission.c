@@ -124,7 +124,7 @@ bool central_authenticate(struct central *central, struct str lines, const char 
 {
 	const struct settings *settings = gate_settings(central->gate);
 	char pair[PROXY_PAIR_MAX];
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {};
 	const struct token_check check = {central->gate, &settings->accounts.jwt,
 					  proxy_password(lines, pair), peer, &mem};
 	struct http_refusal wrong;
@@ -137,9 +137,7 @@ bool central_authenticate(struct central *central, struct str lines, const char 
 	is_admitted = settings->accounts.from == SETTINGS_ACCOUNTS_JWT
 			      ? check_jwt(&check, &caller, out_refusal)
 			      : check_key(&check, &caller, out_refusal);
-	is_admitted = is_admitted && take_caller(&caller, out, out_refusal);
-	arena_fini(&mem);
-	return is_admitted;
+	return is_admitted && take_caller(&caller, out, out_refusal);
 }
 
 /* Any name may resolve to this gateway or another of its cluster, so the port alone decides. */

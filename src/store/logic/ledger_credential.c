@@ -123,7 +123,7 @@ int ledger_renew_credentials(struct ledger *ledger, struct store_command *comman
 {
 	int64_t op = id_op(&record->id);
 	struct store_request request;
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {};
 	int r;
 
 	if (!command->caller.credentials.len || !operation_is_open(record->state))
@@ -144,6 +144,5 @@ int ledger_renew_credentials(struct ledger *ledger, struct store_command *comman
 		    (record->answer.status == 401 || record->answer.status == 403))
 			r = retry_now(ledger, command, record);
 	}
-	arena_fini(&mem);
 	return r < 0 ? r : 0;
 }

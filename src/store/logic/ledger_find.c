@@ -336,19 +336,16 @@ static int check_revision(struct store_command *command, const struct store_oper
 
 int ledger_check_revision(struct ledger *ledger, const struct store_command *command)
 {
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {};
 	struct store_command find = {
 		.kind = STORE_FIND,
 		.mem = &mem,
 		.operation = {command->operation.id, command->operation.account},
 		.revision = command->revision,
 		.find.by_id = true};
-	int r;
 
 	arena_init(&mem, INT32_MAX); /* for one stored operation */
-	r = ledger_find(ledger, &find, NULL);
-	arena_fini(&mem);
-	return r;
+	return ledger_find(ledger, &find, NULL);
 }
 
 int ledger_find(struct ledger *ledger, struct store_command *command, bool *out_changes)

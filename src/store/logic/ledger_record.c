@@ -168,7 +168,7 @@ static int unseal_answer(struct ledger *ledger, int64_t op, struct str sealed, s
 {
 	const struct vault_place place = {"answer", op, STR("")};
 	struct str texts[2];
-	struct arena large;
+	[[gnu::cleanup(arena_fini)]] struct arena large = {};
 	int r = ledger_unseal(ledger, place, sealed, mem, texts, 2);
 
 	if (r == 0) {
@@ -184,7 +184,6 @@ static int unseal_answer(struct ledger *ledger, int64_t op, struct str sealed, s
 		answer->headers = arena_str(mem, texts[0]);
 		r = answer->headers.at ? 0 : FAIL_MEMORY;
 	}
-	arena_fini(&large);
 	return r;
 }
 

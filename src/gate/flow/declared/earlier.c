@@ -76,7 +76,7 @@ static int read_typed(struct request *request, const struct payload *payload,
 	struct json_value empty = {.type = JSON_OBJECT}, *form = &empty;
 	struct fingerprint_error error;
 	struct command_faults faults;
-	struct buf unused;
+	[[gnu::cleanup(buf_fini)]] struct buf unused = {};
 	int r = 0;
 
 	*out = NULL;
@@ -87,7 +87,6 @@ static int read_typed(struct request *request, const struct payload *payload,
 	buf_init(&unused, request->mem->ceiling);
 	if (r == 0)
 		r = command_read(&action, body ? body : form, request->mem, &unused, out, &faults);
-	buf_fini(&unused);
 	return r < 0 ? FAIL_MEMORY : 0;
 }
 

@@ -76,7 +76,7 @@ static int read_result(struct ledger *ledger, int64_t op, struct arena *mem, siz
 		       struct freed_result *out)
 {
 	struct store_operation *write;
-	struct arena scratch;
+	[[gnu::cleanup(arena_fini)]] struct arena scratch = {};
 	int r;
 
 	arena_init(&scratch, INT32_MAX); /* the response was bounded when it was stored */
@@ -93,7 +93,6 @@ static int read_result(struct ledger *ledger, int64_t op, struct arena *mem, siz
 		out->body = arena_str(mem, fits ? write->answer.body : STR(""));
 		r = out->reference.at && out->headers.at && out->body.at ? 0 : FAIL_MEMORY;
 	}
-	arena_fini(&scratch);
 	return r;
 }
 
