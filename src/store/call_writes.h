@@ -5,7 +5,6 @@
 #ifndef STORE_CALL_WRITES_H
 #define STORE_CALL_WRITES_H
 
-#include "base/arena.h"
 #include "store/record.h"
 
 #define CALL_WRITES_PREFIX "counterfoil-writes:"

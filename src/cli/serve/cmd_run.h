@@ -5,7 +5,6 @@
 #include "cli/command.h"
 #include "cli/serve/container.h"
 #include "cli/serve/live_report.h"
-#include "cli/serve/run_summary.h"
 #include "cli/serve/run_task.h"
 #include "proxy/process/monitor.h"
 #include "proxy/process/wrappers.h"

@@ -6,7 +6,6 @@
 #ifndef CORE_INTENT_H
 #define CORE_INTENT_H
 
-#include "base/arena.h"
 #include "base/hash.h"
 
 struct intent_request {

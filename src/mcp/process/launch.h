@@ -7,7 +7,6 @@
 #define MCP_PROCESS_LAUNCH_H
 
 #include "base/arena.h"
-#include "base/buf.h"
 
 enum { MCP_LAUNCH_MAX = 4 * 1024 * 1024 };
 

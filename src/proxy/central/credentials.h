@@ -4,7 +4,6 @@
 
 #include "attach/record.h"
 #include "auth/jwt.h"
-#include "auth/key.h"
 #include "core/task.h"
 #include "http/http.h"
 

@@ -6,7 +6,6 @@
 #define GATE_DECLARED_EARLIER_H
 
 #include "gate/flow/declared/declared.h"
-#include "gate/known_keys.h"
 
 /* Adds the lookups under the definitions that its settings know. */
 [[nodiscard]] int earlier_add_lookups(struct request *request, struct declared_write *write);
