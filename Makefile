@@ -64,7 +64,7 @@ SANITIZED = -Dbuildtype=plain -Db_lundef=false -Dwerror=true
 	bench-run bench-drill bench-fleet bench-outage bench-maintenance bench-declared \
 	release static bench-static bench-instructions bench-config test-release test-static \
 	deb test-packages test-kubernetes test-postgres build-tests build-sanitized \
-	test-systemd uninstall \
+	test-systemd uninstall static-profile \
 	test-unit test-blackbox test-browser test-workers test-fleet test-agents \
 	clean help check-gcc check-clang check-asan check-asan-blackbox check-tsan check-format \
 	check-clang-tidy check-tidy check-valgrind \
@@ -489,6 +489,12 @@ static: ## build only build-release/ARCH/counterfoil; UNISTRING=DIR links anothe
 	packaging/release/libraries build-release $(ARCH)
 	packaging/release/program build-release $(ARCH)
 
+static-profile: ## record the profile that guides the static program's optimisation
+	@tools/setup bench check
+	@$(MAKE) --no-print-directory static INSTRUMENT=1
+	$(PYTHON) bench/train.py --binary $(STATIC)/counterfoil
+	@$(MAKE) --no-print-directory static
+
 # tools/docs reads a man page beside the program, hence the link.
 STATIC = build-release/$(shell uname -m)
 ON_STATIC = COUNTERFOIL_BINARY=$(STATIC)/counterfoil COUNTERFOIL_DEBIAN=$(BUILD)/counterfoil \
@@ -518,7 +524,7 @@ clean: ## remove all build directories
 		build-systemd build-coverage
 
 # TITLE:PATTERN. A target is listed in the first group that matches it.
-HELP_GROUPS = 'Start here:run|test' 'Build and install:build|.*install|deb|static|release|clean' \
+HELP_GROUPS = 'Start here:run|test' 'Build and install:build|.*install|deb|static.*|release|clean' \
 	'Before a commit:format|docs|lint.*|check-(format|tidy)' \
 	'Test suites:test-.*|soak|coverage.*' \
 	'Simulator and fuzzers:.*(simulat|seeds|fuzz).*' 'Compilers and further checks:check.*' \

@@ -86,7 +86,7 @@ def linked_components(top: Path, arch: str) -> list[Component]:
             names.add(owners[path.name])
         elif path.name in ("libgcc.a", "libgcc_eh.a", "crtbeginS.o", "crtendS.o"):
             runtime.append(path)
-        elif not path.is_relative_to(build):
+        elif not path.is_relative_to(build) and not path.name.startswith("lto-llvm-"):  # the linker's temporary objects
             sys.exit(f"release: {path} is linked, but belongs to no library in bundled.py")
     if unused := set(LIBRARIES) - names:
         sys.exit(f"release: in bundled.py, but not linked: {', '.join(sorted(unused))}")
