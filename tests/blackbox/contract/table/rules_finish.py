@@ -84,7 +84,7 @@ def finish_ends_with_op_cancel(job):
     job.is_sent()
 
 
-@row('http', **PROBED, finish='50ms')
+@row('http', **PROBED, finish='1s')
 def finish_ends_at_its_deadline(job):
     job.bank.will(500)
     first = job.request(1)

@@ -43,6 +43,7 @@ def test_write_after_the_hold_is_a_possible_duplicate(start: Start, kind: str) -
 def test_shared_result_advises_tasks(start: Start, kind: str) -> None:
     job = start(kind, '')
     finish, other = job.hold(), job.begin()
+    job.entrance.wait_for_waiters(1)
     job.is_sent(amount=50)
     assert finish().body == other().body and job.writes() == 2
     assert 'its own task' in report(job).partition('both clients got its result')[2]
