@@ -133,7 +133,8 @@ def test_two_local_and_two_remote_servers(host, shops, upstream, tmp_path_factor
                           lambda: shops[name].ask('/next/fail', b''), lambda: shops[name].ask('/next/wait', b''),
                           lambda: shops[name].ask('/release', b''), lambda: len(shops[name].ask('/state')['orders']))
            for name in ('token', 'oauth')}
-    assert 'not sent' in old['token']['structuredContent']['counterfoil_notice'] and not old['token'].get('isError')
+    assert old['token']['structuredContent']['counterfoil_notice'].startswith('This write was completed once')
+    assert not old['token'].get('isError')
     assert old['oauth']['content'][0]['text'].startswith('This write was already made')  # its schema is closed
     assert shops['token'].ask('/state')['orders'][0] == ['a', 'test']
     assert shops['oauth'].ask('/state')['grants'] == ['code']
