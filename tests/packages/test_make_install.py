@@ -74,7 +74,7 @@ def test_every_cited_page_is_installed(prefix):
              for path in [prefix / 'bin/counterfoil', *prefix.glob('share/man/*/*')]]
     cited = {path.decode() for text in texts
              for path in re.findall(rb'(?<!\w/)(?:docs|examples)/[\w/-]+\.[a-z]+', text)}
-    assert {'docs/guide/drill.md', 'docs/internals/formats.md', 'docs/reference/contract.md'} < cited
+    assert {'docs/guide/drill.md', 'docs/guide/actions.md', 'docs/reference/contract.md'} < cited
     assert cited - files(prefix / MANUAL) == set()
 
 
