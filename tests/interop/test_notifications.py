@@ -137,5 +137,5 @@ def test_a_request_is_approved_from_a_phone(gateway, upstream, ntfy, phone):
     assert upstream.effects() == 1
 
     phone.driver.refresh()
-    phone.wait_text('no longer pending')
+    phone.wait_text('It was sent, and succeeded.')
     phone.shot('phone-approval-decided')
