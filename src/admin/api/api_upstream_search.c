@@ -166,6 +166,11 @@ static void searched(void *owner, const struct probe_report *report)
 	json_put_text(json, "note", str_from(report->why));
 	json_put_integer(json, "omitted", (int64_t)hits->omitted);
 	json_put_array(json, "hits");
+	/* The search's memory ends with this call, but judging a hit can wait for the store. */
+	for (struct str *each = hits->responses; each < hits->responses + hits->count; each++) {
+		*each = arena_str(&state->mem, *each);
+		state->body.is_spoiled |= !each->at;
+	}
 	judge_next(call);
 }
 
