@@ -65,11 +65,6 @@ class Clock:
         """Reaches a deadline that is in the store. On PostgreSQL, that takes real time."""
         if ON_POSTGRES:
             time.sleep(seconds)
-
-    def step(self, seconds):
-        pytest.skip(NOT_PRELOADED)
-
-    sleep = step
         else:
             self.advance(seconds)
 
