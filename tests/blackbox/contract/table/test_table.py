@@ -12,7 +12,7 @@ from .entrances import ENTRANCES
 from .job import Job
 from .rules import FILES, ROWS
 
-TASKS = {'no-task': '', 'task': 'billing'}
+TASKS = ['no-task', 'task']
 COLUMNS = [(entrance, task) for entrance in ENTRANCES for task in TASKS]
 
 
@@ -34,7 +34,8 @@ def pytest_generate_tests(metafunc):
 
 
 def test_rule(row, entrance, task, shared):
-    row.check(Job(shared(entrance, row.file), row.name, TASKS[task]))
+    # In a shared task, one row's second attempt would make the next row look like a restart.
+    row.check(Job(shared(entrance, row.file), row.name, row.name if task == 'task' else ''))
 
 
 @pytest.fixture(scope='module')
