@@ -5,6 +5,7 @@ import uuid
 
 import pytest
 
+from harness.changes import reload
 from harness.gate import command
 from harness.keyed_api import KeyedApi
 from harness.upstream import answer, drop
@@ -93,7 +94,7 @@ def test_key_that_was_sent_before_the_setting_is_not_sent_again(start_gate, api)
     """The API would return the freed payment."""
     gate = start_gate(None, file(api.server, downstream_key=None))
     first = pay(gate, 'order-7')
-    gate.reload(file(api.server))
+    assert not reload(gate, file(api.server))
     freed = command('op', 'repeat', first.operation, '--free-key', '--why', 'refunded', '--data', gate.data)
     assert freed.returncode == 0 and pay(gate, 'order-7').json() == {'id': 'obj_2'} and len(api.effects) == 2
 

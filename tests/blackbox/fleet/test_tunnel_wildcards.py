@@ -4,6 +4,7 @@ import sys
 
 import pytest
 
+from harness.changes import reload
 from harness.fleet import HOST
 from harness.gate import command
 from harness.upstream import behaviour
@@ -29,7 +30,7 @@ def proxy(start, other):
 def test_wildcard_covers_subdomains_but_no_upstream(proxy, api, other):
     proxy.settings['upstreams']['hidden'] = {'url': 'https://hidden.example.test', 'proxy': other.url, 'hosts': [],
                                              'credential': 'hidden', 'accounts': 'all'}
-    proxy.gate.reload(proxy.settings)
+    assert not reload(proxy.gate, proxy.settings)
     agent = proxy.agent()
     for authority in ['example.test:443', 'badexample.test:443', 'a.example.test.other.test:443', f'{MODEL}:22',
                       f'{HOST}:8443', 'hidden.example.test:443', 'HIDDEN.example.test.:80']:

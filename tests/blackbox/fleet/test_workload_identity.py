@@ -5,6 +5,7 @@ import types
 
 import pytest
 
+from harness.changes import reload
 from harness.fleet import HOST, Agent, Proxy
 from harness.gate import command
 from harness.ports import reserve
@@ -144,7 +145,7 @@ def test_new_signing_key_works_at_its_first_use(start, other, issuer):
 def test_reload_applies_to_an_open_connection(start, api, issuer):
     proxy = start(accounts=trust(issuer))
     connection = job(proxy, issuer.token()).connect()
-    proxy.gate.reload({**proxy.settings, 'accounts': trust(issuer, require={'org': ['other']})})
+    assert not reload(proxy.gate, {**proxy.settings, 'accounts': trust(issuer, require={'org': ['other']})})
     assert job(proxy, issuer.token(org='other')).send() == 'obj_1'
     assert connection.request('GET', '/').status == 401 and len(api.seen()) == 1
 

@@ -5,6 +5,7 @@ import urllib.parse
 
 import pytest
 
+from harness.changes import reload
 from harness.client import assert_problem
 from harness.gate import Gate
 from harness.rules import op, op_json, ruled
@@ -279,8 +280,8 @@ def test_probe_names_the_command_that_replaces_a_wrong_response(tmp_path, upstre
         assert supply(gate, first, '[{"id": 1, "ref": "A-1"}]').status == 200
         upstream.plan('/find', *[found([{'id': 2, 'ref': 'B-2'}])] * 2)
         probe = {'get': '/find?ref={ref}', 'found': {'status': 200, 'at': '/0'}}
-        gate.reload(ruled(upstream, {'orders': {'route': f'POST {path}', 'unique': {'by': ['ref']}, 'probe': probe}},
-                          **SECTIONS))
+        orders = {'route': f'POST {path}', 'unique': {'by': ['ref']}, 'probe': probe}
+        assert not reload(gate, ruled(upstream, {'orders': orders}, **SECTIONS))
         said = ' '.join(op(gate, 'resolve', second, '--probe').stdout.split())
         assert f'replace it: counterfoil op resolve {first} --happened --response FILE --why TEXT' in said
         (tmp_path / 'order').write_text('{"id": 1, "ref": "A-1"}')
