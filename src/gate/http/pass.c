@@ -210,6 +210,12 @@ static void sweep(struct loop_sweeper *sweeper, int64_t now_ms)
 		call_cancel(&pass->call);
 		return;
 	}
+	/* A client that has only half-closed may still read, so only silence ends its response. */
+	if (pass->call.answer.status && !is_tunnel && receipt_has_left(pass->exchange) &&
+	    pass->call.timeout_ms > policy_wait_ms(&pass->policy)) {
+		pass->call.timeout_ms = policy_wait_ms(&pass->policy);
+		call_be_patient(&pass->call);
+	}
 	if (now_ms < pass->due_ms && !(is_tunnel && pass->worker->is_draining))
 		return;
 	if (!pass->call.answer.status && !receipt_has_left(pass->exchange))

@@ -102,6 +102,22 @@ def test_read_gets_the_whole_timeout_while_its_client_waits(shop: SlowShop) -> N
     assert response.status == 504 and '`timeout` of 600 s' in response.body.decode(), response
 
 
+def test_silent_stream_ends_early_once_its_client_has_left(shop: SlowShop) -> None:
+    def stream(exchange: Any) -> None:
+        exchange.answer(200, [('Transfer-Encoding', 'chunked')], b'', length=False)
+        exchange.wait(60)
+
+    shop.api.always('/read', behaviour(stream))
+    shop.open({})
+    waiting, leaving = shop.begin_all(2, '/read', 'GET')
+    assert waiting.read_head()[0] == leaving.read_head()[0] == 200
+    leaving.half_close()
+    shop.wait(20)
+    assert not leaving.is_closed_within(0.1)
+    shop.wait_until(lambda: leaving.is_closed_within(0.01), 30)
+    assert not waiting.is_closed_within(0.1)
+
+
 def test_slow_api_is_not_paused(shop: SlowShop) -> None:
     """Even writes whose clients have left keep their connections, which another write awaits."""
     hold = Hold()
