@@ -224,23 +224,6 @@ void content_check_arrival(const struct submission *request)
 	}
 }
 
-void content_check_refusal(const struct submission *request)
-{
-	const struct submission *write = submission_after(request->text, "effect-");
-
-	for_each_submission (each) { /* an erased or overlong response is not quoted */
-		if (!write &&
-		    (each->may_lack_response || (each->executed && each->erased.is_sent)) &&
-		    has_same_key(each, request, POSSIBLY))
-			return;
-	}
-	if (!write || request->is_success || request->arrivals)
-		violate(unwarned, STR("the refusal quotes no result, or the call was sent"));
-	else if (!needs_refusal(write, request, POSSIBLY) || !may_be_given_before(write, request) ||
-		 (shares_idempotency_key(write, request) && !may_be_resumed(write)))
-		violate(unwarned, text_of("#%d is no reason to refuse it", write->number));
-}
-
 /* The key of such an operation belongs to the request that was sent last. */
 static bool was_resumed(const struct submission *write)
 {
@@ -249,6 +232,24 @@ static bool was_resumed(const struct submission *write)
 			return true;
 	}
 	return false;
+}
+
+void content_check_refusal(const struct submission *request)
+{
+	const struct submission *write = submission_after(request->text, "effect-");
+
+	for_each_submission (each) { /* an erased or overlong response is not quoted */
+		if (!write &&
+		    (each->may_lack_response ||
+		     (each->erased.is_sent && (each->executed || was_resumed(each)))) &&
+		    has_same_key(each, request, POSSIBLY))
+			return;
+	}
+	if (!write || request->is_success || request->arrivals)
+		violate(unwarned, STR("the refusal quotes no result, or the call was sent"));
+	else if (!needs_refusal(write, request, POSSIBLY) || !may_be_given_before(write, request) ||
+		 (shares_idempotency_key(write, request) && !may_be_resumed(write)))
+		violate(unwarned, text_of("#%d is no reason to refuse it", write->number));
 }
 
 void content_check_response(const struct submission *request)
