@@ -33,6 +33,7 @@ struct store_confirm {
 	bool has_passed_elsewhere; /* except for another upstream */
 	/* The caller's writes to its action and path whose end nobody has told it, newest first. */
 	struct operation_id unreported[CONFIRM_LISTED_MAX];
+	bool is_others[CONFIRM_LISTED_MAX]; /* of each: it had another credential */
 	size_t unreported_count;
 	bool is_list_spent;		/* their stored list has writes, and all have been told */
 	struct refused_request refused; /* only with one of those */
@@ -42,6 +43,7 @@ struct store_confirm {
 struct told_write {
 	struct operation_id id;
 	bool is_listed;	  /* it no longer stops a different request */
+	bool is_others;	  /* except one of its own caller, who has not seen this list */
 	bool has_result;  /* if it has succeeded, an identical request is no longer replayed */
 	bool has_warning; /* nor refused */
 };

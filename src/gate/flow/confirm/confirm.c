@@ -163,6 +163,7 @@ static enum step list_unreported(struct request *request)
 	it->newest = it->newest_confirm = 0;
 	for (; it->count < facts->unreported_count; it->count++) {
 		it->writes[it->count].id = facts->unreported[it->count];
+		it->writes[it->count].is_others = facts->is_others[it->count];
 		it->newest = it->newest_confirm =
 			MAX(it->newest, id_op(&facts->unreported[it->count]));
 	}

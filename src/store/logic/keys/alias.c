@@ -222,9 +222,8 @@ struct alias alias_unreported_writes(const struct store_operation *write,
 
 struct alias alias_unreported_write(int64_t op, struct unreported_write *record)
 {
-	return (struct alias){
-		operation_name(STR("unreported write"), op),
-		{&record->op, .scope = &record->next, .connection = &record->is_listed}};
+	return (struct alias){operation_name(STR("unreported write"), op),
+			      {&record->op, .scope = &record->next, .connection = &record->listed}};
 }
 
 struct alias alias_clock(struct clock_mark *record)

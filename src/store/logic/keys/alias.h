@@ -141,9 +141,10 @@ struct alias alias_unreported_writes(const struct store_operation *write,
 				     const struct store_attempt *by,
 				     struct unreported_writes *record);
 
+enum { LISTED_FOR_OTHERS = 1, LISTED_FOR_OWNER = 2 };
 struct unreported_write {
 	int64_t op, next;
-	int64_t is_listed; /* by a refusal */
+	int64_t listed; /* by refusals: LISTED_FOR_* bits */
 };
 struct alias alias_unreported_write(int64_t op, struct unreported_write *record);
 

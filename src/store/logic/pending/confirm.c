@@ -71,7 +71,7 @@ static int read_unreported(struct ledger *ledger, const struct store_command *cl
 		bool is_other;
 
 		r = alias_read(ledger, alias_unreported_write(link.next, &link));
-		if (r != 0 || !link.op || link.is_listed)
+		if (r != 0 || !link.op || link.listed & LISTED_FOR_OWNER)
 			continue;
 		r = ledger_read(ledger, link.op, &mem, &write);
 		if (r != 0 || !is_unreported(write))
@@ -80,9 +80,10 @@ static int read_unreported(struct ledger *ledger, const struct store_command *cl
 		is_other = header_digests_differ(write->header_digests, &claim->caller.headers,
 						 HEADERS_FOR_LIST, NULL);
 		/* The caller's identical retry has been judged against its own write. */
-		if (is_other ? !confirm->spans_callers
+		if (is_other ? !confirm->spans_callers || link.listed
 			     : operation_id_equal(&write->id, &claim->claim.declared->follows))
 			continue;
+		confirm->is_others[confirm->unreported_count] = is_other;
 		confirm->unreported[confirm->unreported_count++] = write->id;
 	}
 	return MIN(r, 0);
@@ -197,7 +198,8 @@ static int note_told(struct ledger *ledger, const struct told_write *told, struc
 		r = alias_read(ledger, alias_unreported_write(op, &link));
 	if (r != 0 || !told->is_listed)
 		return MIN(r, 0);
-	link = (struct unreported_write){op, link.next, true};
+	link.op = op;
+	link.listed |= told->is_others ? LISTED_FOR_OTHERS : LISTED_FOR_OWNER;
 	return alias_write(ledger, alias_unreported_write(op, &link));
 }
 

@@ -100,6 +100,16 @@ def test_retry_with_a_renewed_token_is_refused_once_and_sees_nothing(model):
     model.is_sent(text='Private words', token='Bearer third-opaque-token')
 
 
+def test_another_credentials_refusal_leaves_one_for_the_writes_own_caller(model):
+    if not model.is_http:
+        pytest.skip("another caller's tool call is sent at once")
+    model.gets(502, text='First wording')
+    model.is_shown('not shown', text='Other work', token=RENEWED)
+    model.is_sent(text='More work', token=RENEWED)
+    model.is_shown('First wording', text='Second wording')
+    model.is_sent(text='Third wording')
+
+
 def test_other_actions_tasks_and_accounts_pass(model):
     plan = times_out(model, text='Private words')
     plan.release()
