@@ -100,7 +100,7 @@ static void what_a_model_was_told(void **state)
 	assert_ptr_equal(aliases[1].raw_row.scope, &refused.attempt);
 	assert_ptr_equal(aliases[2].raw_row.scope, &list.first);
 	assert_ptr_equal(aliases[3].raw_row.scope, &link.next);
-	assert_ptr_equal(aliases[3].raw_row.connection, &link.is_listed);
+	assert_ptr_equal(aliases[3].raw_row.connection, &link.listed);
 }
 
 int main(void)
