@@ -99,7 +99,7 @@ static enum step claimed(struct request *request)
 		return step_approve_or_wait(request);
 	}
 	request->role = AS_SENDER;
-	if (request->is_gone)
+	if (request->is_watched && request_has_left(request))
 		confirm_note_left(request);
 	return request->lookup.len ? STEP_LOOKUP : STEP_SEND;
 }
