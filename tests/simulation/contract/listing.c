@@ -253,6 +253,8 @@ static bool is_untold(const struct submission *write, const struct submission *r
 	bool is_unknown = write->after.lost && is_before(write->answered, request) &&
 			  !write->is_revealed && (write->after.dropped || write->status >= 500);
 
+	if (world.crashed && !write->task) /* a session ends with its gateway */
+		return false;
 	if (!(has_left || is_unknown) || !must_count(write, request->at) || write->examined.len ||
 	    trap_active_until(TRAP_FAILED_COMMIT) || trap_active_until(TRAP_UNCERTAIN_COMMIT))
 		return false;

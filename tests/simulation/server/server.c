@@ -275,6 +275,9 @@ static void read_result(struct str line)
 	if (state.is_refused && is_refusal && !world.crashed)
 		violate(refused_twice, STR("the model is refused again"));
 	state.is_refused |= is_refusal;
+	/* After that promise, the next call may not make the write on a doubt. */
+	state.is_refused &=
+		!str_contains(content, STR("makes the write only if it proves missing"));
 	state.excuses += is_refusal;
 	if (str_contains(content, STR("operator")))
 		violate(stuck, STR("the model is sent to an operator"));
