@@ -243,6 +243,10 @@ static void retry(struct sender *sender)
 	    (has_problem(sender->latest, "operation-queued") || is_send_planned(sender->latest)) &&
 	    sender->calm_tries > TRIES_MAX / 2)
 		delay = 10 * SECOND;
+	/* A lock's owner waits for its lease if the result of its probe was not stored. */
+	if (has_problem(sender->latest, "lock-held") && trap_active_until(TRAP_FAILED_COMMIT) > 0 &&
+	    sender->calm_tries > TRIES_MAX / 2)
+		delay = 10 * SECOND;
 	/* The exception to 21: another write hides a failure from a client that does not wait. */
 	if (has_problem(sender->latest, "approval-pending") && action->has_lookup &&
 	    sender->calm_tries > TRIES_MAX / 2)
