@@ -1,5 +1,6 @@
 """The commands of the example's README."""
 import json
+import re
 
 import yaml
 
@@ -20,6 +21,8 @@ def test_commands_lead_to_the_examples_file(shell, apis):
     file.write_text('')
     for command, shown in zip(STEPS[0::2], STEPS[1::2], strict=True):
         printed = output(shell, 'bash', '-ec', f'exec 2>&1\n{command}')
+        # The gateway's notices arrive at any time between the agent's lines.
+        printed = re.sub(r'(?m)^counterfoil: during run_.*\n', '', printed)
         assert expected_pattern(shown).fullmatch(printed), f'{command}\nprints\n{printed}'
         if 'counterfoil init' in command:
             assert written_settings(shell) == example_settings()
