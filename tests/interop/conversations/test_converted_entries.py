@@ -174,7 +174,10 @@ def test_a_call_waits_a_while_for_a_sign_in_and_is_never_sent_after_that(shop):
     browser.write_text(f'#!/bin/sh\nprintf %s "$1" >{link}\n')
     shop.ask('/forget')
     assert is_unsent(client.call('order', item='c'))
-    urllib.request.build_opener(urllib.request.ProxyHandler({})).open(eventually(link.read_text), timeout=60).close()
+    url = eventually(link.read_text)
+    # A call that leaves before the bridge has saved its new token starts another sign-in.
+    browser.write_text(BROWSER)
+    urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=60).close()
     eventually(lambda: shop.ask('/state')['grants'].count('code') == 3)
     eventually(lambda: not client.call('order', item='c').get('isError'))
     assert shop.orders() == ['a', 'b', 'c']
