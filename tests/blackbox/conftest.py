@@ -130,8 +130,10 @@ def reserved_ports():
 
 
 @pytest.fixture(scope='module', autouse=True)
-def scratch_databases():
+def scratch_databases(tmp_path_factory):
     yield
+    if ON_POSTGRES:  # a gateway without its database would keep reconnecting, and slow down later tests
+        end_gateways_below(tmp_path_factory.getbasetemp())
     drop_databases()
 
 

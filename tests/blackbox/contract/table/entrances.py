@@ -112,6 +112,12 @@ class Entrance:
             run.end()
         self.runs, self.clients = {}, {}
 
+    def end_tasks(self):
+        """Each run watches its processes, so a hundred of them would use a whole core."""
+        for sender in [each for each in self.runs if each.task]:
+            self.runs.pop(sender).kill()
+        self.clients = {identity: client for identity, client in self.clients.items() if not identity[0].task}
+
     def stop(self):
         for bank in self.banks.values():
             bank.stop()
@@ -248,6 +254,12 @@ class WrappedServer(Tools):
         for client in self.clients.values():
             client.close()
         super().end_clients()
+
+    def end_tasks(self):
+        for (sender, *_), client in self.clients.items():
+            if sender.task:
+                client.close()
+        super().end_tasks()
 
     def begin(self, sender, write):
         identity = sender, write.server, write.token, write.destination

@@ -33,9 +33,11 @@ def pytest_generate_tests(metafunc):
         if row.file == file and (entrance, task) in columns_of(row)])
 
 
-def test_rule(row, entrance, task, shared):
+def test_rule(row, entrance, task, shared, request):
     # In a shared task, one row's second attempt would make the next row look like a restart.
-    row.check(Job(shared(entrance, row.file), row.name, row.name if task == 'task' else ''))
+    started = shared(entrance, row.file)
+    request.addfinalizer(started.end_tasks)
+    row.check(Job(started, row.name, row.name if task == 'task' else ''))
 
 
 @pytest.fixture(scope='module')
