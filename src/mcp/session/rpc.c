@@ -1,22 +1,33 @@
 /* Tracks the requests that a session has sent to its server (see server.h). */
+#include "gate/flow/confirm/confirm.h"
 #include "gate/tap.h"
 #include "mcp/session/ended_calls.h"
 #include "mcp/session/intercepted.h"
 
 /*
  * A server need not answer a cancelled call. One that ignores the cancellation gets this long, and
- * then until a retry waits or its client goes, so that its result is not given up for nothing.
+ * then until a call waits or its client goes, so that its result is not given up for nothing.
  */
 enum { STOP_MS = 20 * 1000, STOP_AGAIN_MS = 500 };
 
 #define STOPPED "The user stopped the call while it ran."
 
+/* A retry waits for it, or a different call that may repeat it in other words. */
+static bool delays_call(const struct mcp_rpc *rpc)
+{
+	list_for_each_entry (struct mcp_call, call, &rpc->session->hub->writes, write_link) {
+		if (!call->is_closed && call->request &&
+		    confirm_awaits(call->request, &rpc->operation))
+			return true;
+	}
+	return mcp_rpc_is_awaited(rpc);
+}
+
 static void on_stop(struct loop_timer *timer)
 {
 	struct mcp_rpc *rpc = list_entry(timer, struct mcp_rpc, stop);
 
-	if (mcp_rpc_is_awaited(rpc) || rpc->session->is_ended ||
-	    rpc->session->hub->worker->is_draining ||
+	if (delays_call(rpc) || rpc->session->is_ended || rpc->session->hub->worker->is_draining ||
 	    (rpc->envelope && mcp_intercepted_has_left(rpc)))
 		mcp_rpc_fail(rpc, SENDING_UNCLEAR, STOPPED);
 	else

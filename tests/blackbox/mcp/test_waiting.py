@@ -6,7 +6,7 @@ import time
 import pytest
 
 from harness import mcp_steps
-from harness.mcp import NO_CONFIRM, operation, outcome
+from harness.mcp import NO_CONFIRM, operation, outcome, text
 from harness.postgres import ON_POSTGRES
 from harness.waiting import WAIT_SECONDS, eventually
 
@@ -190,6 +190,21 @@ def test_the_wait_for_a_late_commit_counts_from_the_stop(host, clock, ran):
         assert not client.unclaimed
         clock.advance(300)
     assert (outcome(client.result(retry)), host.effects()) == ('possible-repeat', 1)
+
+
+@pytest.mark.skipif(ON_POSTGRES, reason="the database's clock cannot be advanced")
+def test_a_stopped_write_does_not_hold_up_a_different_call(host, clock):
+    host.use(clock)
+    client = connect(host, action={'unique': {'per': 'content', 'hold': '0s'}}, mcp={'wait': '5m'})
+    first = client.begin(silent=1)
+    eventually(host.effects)
+    cancel(client, first, 'User pressed Stop')
+    eventually((host.home / 'stopped').exists)
+    clock.advance(20)
+    refusal = client.call(text='Something else')
+    assert '1. May have been made' in text(refusal) and host.effects() == 1
+    host.release()
+    assert (outcome(client.call(text='Something else')), host.effects()) == ('created', 2)
 
 
 @pytest.mark.every_case

@@ -27,6 +27,7 @@ static struct {
 	int server_tries, status;
 	int wanted_writes; /* once the host calls again on purpose; or 0 */
 	int excuses; /* refusals that the model has read, and crashes that may have hidden one */
+	int wording; /* of the call's arguments */
 	int64_t last_crash;
 	bool has_replied; /* the server, to the open call */
 	bool has_crossed; /* a cancellation and a result may have */
@@ -281,6 +282,8 @@ static void read_result(struct str line)
 	state.excuses += is_refusal;
 	if (str_contains(content, STR("operator")))
 		violate(stuck, STR("the model is sent to an operator"));
+	if (state.wording && str_contains(content, STR("Still in progress")))
+		violate(stuck, STR("a stopped call holds up a different one"));
 	if (str_contains(content, STR("An equal item")) && !forge.comments.len)
 		violate(undecided, STR("the refusal quotes an item that does not exist"));
 }
@@ -345,14 +348,15 @@ static void call(void *unused)
 		return;
 	}
 	host->attempt += host->attempt->level != LEVEL_END;
+	state.wording += option(REWORD);
 	if (!host->connection || host->connection->has_eof || !state.pipe->holders)
 		wrap_server(host);
 	trace(host->name, "calls the tool");
 	host->is_waiting = true;
 	socket_write(host->connection,
 		     jsonrpc(text_of("\"id\":%d,\"method\":\"tools/call\",\"params\":"
-				     "{\"name\":\"comment\",\"arguments\":{}}",
-				     ++host->call_id)
+				     "{\"name\":\"comment\",\"arguments\":{\"wording\":%d}}",
+				     ++host->call_id, state.wording)
 				     .at));
 	state.has_replied = false;
 	if (option(TIMEOUT))

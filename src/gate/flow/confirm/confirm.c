@@ -302,6 +302,13 @@ static enum step read_next(struct request *request)
 						    .operation.id = it->writes[it->next].id});
 }
 
+bool confirm_awaits(const struct request *request, const struct operation_id *write)
+{
+	const struct confirmation *it = request->confirmation;
+
+	return it && it->next < it->count && operation_id_equal(&it->writes[it->next].id, write);
+}
+
 static bool may_still_end(const struct request *request, const struct store_operation *write)
 {
 	const struct write_scan *scan = request->confirmation->scan;

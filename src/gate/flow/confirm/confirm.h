@@ -14,6 +14,9 @@ enum step confirm_begin(struct request *request);
  */
 bool confirm_precedes_answer(struct request *request);
 
+/* Is the request held until that earlier write ends? */
+bool confirm_awaits(const struct request *request, const struct operation_id *write);
+
 /* Its client has left without a result. request->is_noting_left is set until that is stored. */
 void confirm_note_left(struct request *request);
 
