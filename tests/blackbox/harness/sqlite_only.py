@@ -5,6 +5,9 @@ PATTERNS = {
     'starts a run without a file, which has a SQLite store': [
         'run/test_report.py::test_run_without_a_host_lists_the_hosts',
     ],
+    'edits a file without trusting it again, which a `store` setting requires': [
+        'mcp/test_coverage.py::test_install_counts_only_servers_with_a_rule',
+    ],
     'inspects signing key files, which only SQLite gateways have': [
         'audit/test_audit.py::test_keys',
         'audit/test_audit_epochs.py::test_rotate',
