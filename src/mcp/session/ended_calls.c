@@ -60,9 +60,6 @@ void mcp_ended_call_add(struct mcp_rpc *rpc, const struct mcp_message *response)
 	struct mcp_session *session = rpc->session;
 	struct enclosing_call *call = &rpc->enclosing;
 	int64_t now_us = env_monotonic_us(session->loop->env);
-	/* For a server that has stopped, the gateway's own error carries the call's refusal. */
-	bool is_answered = response || (call->problem && call->open.tie == TIE_ONLY &&
-					!session->server.in.is_open);
 	struct ended_call *ended;
 
 	if (!call->run.len || list_is_empty(&call->link))
@@ -77,7 +74,7 @@ void mcp_ended_call_add(struct mcp_rpc *rpc, const struct mcp_message *response)
 		buf_fini(&call->given);
 		return;
 	}
-	if (is_answered && call->problem && (call->open.tie == TIE_ONLY || !is_success(response)))
+	if (response && call->problem && (call->open.tie == TIE_ONLY || !is_success(response)))
 		keep_successes(call);
 	ended->call = *call;
 	call->arguments = call->starts = call->given = (struct buf){0};
@@ -90,7 +87,7 @@ void mcp_ended_call_add(struct mcp_rpc *rpc, const struct mcp_message *response)
 	else /* the server may still write for it */
 		ended->call.ends_us += 1000 * mcp_settings(session)->mcp.wait_ms;
 	list_append(&session->hub->attach->calls, &ended->call.link);
-	if (is_answered && rpc->call)
+	if (response && rpc->call)
 		rpc->call->ended_call = call->number;
 	if (!call->needs_client && is_success(response)) {
 		ended->call.stage = CALL_DELIVERED;

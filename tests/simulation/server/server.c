@@ -275,7 +275,8 @@ static void read_result(struct str line)
 	}
 	if (state.is_refused && is_refusal && !world.crashed)
 		violate(refused_twice, STR("the model is refused again"));
-	state.is_refused |= is_refusal;
+	/* A host may drop the result of a server that has stopped, so that one does not count. */
+	state.is_refused |= is_refusal && state.pipe->holders;
 	/* After that promise, the next call may not make the write on a doubt. */
 	state.is_refused &=
 		!str_contains(content, STR("makes the write only if it proves missing"));
