@@ -12,6 +12,7 @@ import sys
 import threading
 import urllib.parse
 
+from harness.client import Connection
 from harness.gate import BINARY, SANITIZERS, command
 from harness.postgres import ON_POSTGRES, with_store
 from harness.waiting import WAIT_SECONDS, eventually
@@ -178,6 +179,14 @@ class Host:
 
     def gateway_pid(self):
         return int(eventually((self.data / 'lock').read_text))  # empty for a moment while a gateway starts
+
+    def await_waiters(self, count):
+        """Until that many retries wait for a running write."""
+        port = urllib.parse.urlsplit(json.loads(self.run('status', '--json', '--data', self.data).stdout)['admin']).port
+        headers = {'Authorization': 'Bearer ' + (self.data / 'admin-token').read_text().strip()}
+        with Connection(port) as connection:
+            line = b'\ncounterfoil_waiters %d\n' % count
+            eventually(lambda: line in connection.request('GET', '/metrics', headers).body)
 
     def console(self):
         """Signs in with the link from `counterfoil console`; returns a function that GETs its API."""

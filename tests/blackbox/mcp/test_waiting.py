@@ -112,6 +112,7 @@ def test_an_open_question_suspends_the_wait(host, clock):
         first = client.begin(meta={'io.counterfoil/token': 'k'}, ask=1)
         assert client.receive('question')['method'] == 'elicitation/create'
         second = other.begin(meta={'io.counterfoil/token': 'k'}, ask=1)
+        host.await_waiters(1)
         unrelated = other.begin(meta={'io.counterfoil/wait': 3 * WAIT}, unrelated=1)
         eventually(lambda: host.effects() == 2)
         for _ in range(3 * WAIT):

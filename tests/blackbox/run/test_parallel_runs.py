@@ -1,13 +1,11 @@
 """Under --profile, equal requests of connected runs are separate writes, and each stays protected."""
 import json
 import subprocess
-import urllib.parse
 from collections.abc import Callable
 
 import pytest
 
 from harness.forge import JSON, Forge
-from harness.client import Connection
 from harness.run import Run, Shell
 from harness.upstream import Hold, Upstream, answer, held
 from harness.waiting import WAIT_SECONDS, eventually
@@ -38,11 +36,7 @@ class Jobs:
         return client, hold.release
 
     def await_waiter(self, count: int = 1) -> None:
-        port = urllib.parse.urlsplit(self.shell.ask('status')['admin']).port
-        headers = {'Authorization': 'Bearer ' + (self.shell.data / 'admin-token').read_text().strip()}
-        with Connection(port) as connection:
-            line = b'\ncounterfoil_waiters %d\n' % count
-            eventually(lambda: line in connection.request('GET', '/metrics', headers).body)
+        self.shell.await_waiters(count)
 
     def await_state(self, state: str, count: int) -> None:
         eventually(lambda: len(self.shell.ask('op', 'list', '--state', state)['operations']) == count)
