@@ -155,12 +155,12 @@ bool delivery_left_to_server(const struct request *request, const struct store_o
 	return written_us && written_us <= request->input.began_us;
 }
 
-bool delivery_is_to_other_run(const struct request *request, const struct operation_id *id)
+bool delivery_is_to_other_run(const struct request *request, const struct operation_id *id,
+			      int64_t after_us)
 {
 	const struct delivery_entry entry = swap_entry(request, id, REPORTS_SUCCESS, 0, 0);
 
-	return entry.written_us > request->input.began_us && entry.run &&
-	       entry.run != request->declared->run;
+	return entry.written_us > after_us && entry.run && entry.run != request->declared->run;
 }
 
 static void begin_report(struct request *request, enum client_report report)

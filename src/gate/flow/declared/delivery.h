@@ -46,9 +46,9 @@ bool delivery_missed_warning(const struct request *request, const struct store_o
 bool delivery_left_to_server(const struct request *request, const struct store_operation *call);
 bool delivery_follows_refusal(const struct request *request);
 
-/* As delivery_is_later() for a success, if it went to a request of another run. See
- * ../retry/slots.c. */
-bool delivery_is_to_other_run(const struct request *request, const struct operation_id *id);
+/* Did its success go to another run after that monotonic time? See ../retry/slots.c. */
+bool delivery_is_to_other_run(const struct request *request, const struct operation_id *id,
+			      int64_t after_us);
 
 /* The same for a refusal with a list: call the first before and after it is stored. */
 void delivery_note_list(const struct request *request, bool is_written);

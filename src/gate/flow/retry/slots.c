@@ -99,7 +99,10 @@ static bool is_of_own_run(const struct request *request, const struct store_oper
 			.is_other_attempt;
 }
 
-/* A run stays with its own write. Any other request may be the retry of one that has no result. */
+/*
+ * A run stays with its own write, unless another run has had that result. Any other request may be
+ * the retry of one that has no result.
+ */
 static int rank_slot(const struct request *request, const struct declared_hit *hit)
 {
 	enum { TAKEN, FREE, UNKNOWN, HELD, OWN };
@@ -109,7 +112,11 @@ static int rank_slot(const struct request *request, const struct declared_hit *h
 
 	if (slots_is_taken(request, hit->record))
 		return TAKEN;
-	return hit->record && is_of_own_run(request, hit->record) ? OWN + rank : rank;
+	if (!hit->record || !is_of_own_run(request, hit->record))
+		return rank;
+	if (rank == FREE && delivery_is_to_other_run(request, &hit->record->id, 0))
+		return rank;
+	return OWN + rank;
 }
 
 /* A request that only waits for another run's write gives way to that run's retry. */
@@ -128,7 +135,8 @@ static bool is_for_other_run(const struct request *request, const struct store_o
 		    !is_of_own_run(request, write))
 			return true;
 	}
-	return write->is_reported && delivery_is_to_other_run(request, &write->id);
+	return write->is_reported &&
+	       delivery_is_to_other_run(request, &write->id, request->input.began_us);
 }
 
 bool slots_is_taken(const struct request *request, const struct store_operation *write)
