@@ -280,6 +280,8 @@ static void read_result(struct str line)
 	/* After that promise, the next call may not make the write on a doubt. */
 	state.is_refused &=
 		!str_contains(content, STR("makes the write only if it proves missing"));
+	/* The call that followed the refusal was sent, so it may be repeated too. */
+	state.is_refused &= !(state.has_replied && str_contains(content, STR("operation-running")));
 	state.excuses += is_refusal;
 	if (str_contains(content, STR("operator")))
 		violate(stuck, STR("the model is sent to an operator"));
