@@ -33,7 +33,8 @@ struct store_confirm {
 	bool has_passed_elsewhere; /* except for another upstream */
 	/* The caller's writes to its action and path whose end nobody has told it, newest first. */
 	struct operation_id unreported[CONFIRM_LISTED_MAX];
-	bool is_others[CONFIRM_LISTED_MAX]; /* of each: it had another credential */
+	bool is_others[CONFIRM_LISTED_MAX];  /* of each: it had another credential */
+	bool was_listed[CONFIRM_LISTED_MAX]; /* to a caller who may not see its content */
 	size_t unreported_count;
 	bool is_list_spent;		/* their stored list has writes, and all have been told */
 	struct refused_request refused; /* only with one of those */

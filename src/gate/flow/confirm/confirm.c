@@ -467,6 +467,11 @@ static enum step take_write(struct request *request)
 		     request->loop->now_ms < request->wait_until_ms && !request_has_left(request) &&
 		     !atomic_load(&request->worker->gate->is_draining);
 
+	/* The store compares only credentials, but a header can name another caller too. */
+	if (is_listed && !is_own && !it->is_restart) {
+		it->writes[it->next].is_others = true;
+		is_listed = !facts_of(request)->was_listed[it->next];
+	}
 	if (is_listed && !scans && !waits)
 		add_line(request, write, is_own);
 	arena_fini(&it->mem);

@@ -84,6 +84,7 @@ static int read_unreported(struct ledger *ledger, const struct store_command *cl
 			     : operation_id_equal(&write->id, &claim->claim.declared->follows))
 			continue;
 		confirm->is_others[confirm->unreported_count] = is_other;
+		confirm->was_listed[confirm->unreported_count] = link.listed;
 		confirm->unreported[confirm->unreported_count++] = write->id;
 	}
 	return MIN(r, 0);

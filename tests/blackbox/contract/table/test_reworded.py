@@ -100,14 +100,16 @@ def test_retry_with_a_renewed_token_is_refused_once_and_sees_nothing(model):
     model.is_sent(text='Private words', token='Bearer third-opaque-token')
 
 
-def test_another_credentials_refusal_leaves_one_for_the_writes_own_caller(model):
+@pytest.mark.parametrize('own, other', [({}, {'token': RENEWED}), ({'headers': {'X-Worker': 'a'}}, {})],
+                         ids=['token', 'header'])
+def test_another_callers_refusal_leaves_one_for_the_writes_own_caller(model, own, other):
     if not model.is_http:
         pytest.skip("another caller's tool call is sent at once")
-    model.gets(502, text='First wording')
-    model.is_shown('not shown', text='Other work', token=RENEWED)
-    model.is_sent(text='More work', token=RENEWED)
-    model.is_shown('First wording', text='Second wording')
-    model.is_sent(text='Third wording')
+    model.gets(502, text='First wording', **own)
+    model.is_shown('not shown', text='Other work', **other)
+    model.is_sent(text='More work', **other)
+    model.is_shown('First wording', text='Second wording', **own)
+    model.is_sent(text='Third wording', **own)
 
 
 def test_other_actions_tasks_and_accounts_pass(model):
