@@ -571,6 +571,10 @@ static bool is_own_failure(const struct submission *request)
 	if (is_refusal(request, 422, "operation-failed") && is_dispatched(request->action) &&
 	    request->arrivals && request->blocked.is_sent)
 		return !request->executed && !request->in_progress;
+	/* Its job can be approved, start and fail before the gateway responds to it. */
+	if (is_refusal(request, 422, "operation-failed") && request->was_job &&
+	    request->faults->option[BROKEN_JOB])
+		return !request->executed;
 	if (has_error_before_resend(request, request))
 		return true;
 	if (has_problem(request, "store-unavailable"))

@@ -371,7 +371,7 @@ static bool is_taken_over(const struct submission *write, const struct submissio
 			   has_problem(retry, "lock-held");
 	bool replaces = has_other_fingerprint(write, retry, POSSIBLY) ||
 			write->content[IN_MEMO] != retry->content[IN_MEMO];
-	bool may_be_claimed = has_problem(retry, "store-unavailable") &&
+	bool may_be_claimed = (has_problem(retry, "store-unavailable") || !retry->answered) &&
 			      trap_active_until(TRAP_UNCERTAIN_COMMIT) >= retry->began;
 
 	return write < retry && (retry->arrivals || retry->denied.is_sent || may_be_claimed ||

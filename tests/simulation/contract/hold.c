@@ -108,7 +108,8 @@ static int64_t commit_end(const struct submission *write, const struct submissio
 {
 	int64_t took = unknown_from(write) - write->after.began - MS;
 
-	if (write->action->has_list && !has_other_fingerprint(write, request, POSSIBLY))
+	if (write->action->has_list && write->content[IN_ITEM] &&
+	    !has_other_fingerprint(write, request, POSSIBLY))
 		return unknown_from(write) + PROBE_SETTLE_MS * MS;
 	return unknown_from(write) + MIN(10 * took, (TOOL_WAIT_MS * 9 / 10 - REACTION_MS) * MS);
 }

@@ -308,6 +308,12 @@ static bool may_be_listed(const struct submission *write, const struct submissio
 	if (follows_restart(request))
 		return shares_scope(write, request) &&
 		       (write->attempt != request->attempt || !has_own_operation(write));
+	for_each_submission (each) {
+		/* Another session's request may have continued an operation that this one began. */
+		if (each < write && !shares_scope(write, request) && !each->executed &&
+		    has_same_key(each, write, POSSIBLY) && is_for_same_path(each, request))
+			return true;
+	}
 	return is_for_same_path(write, request) && !is_told(write, request);
 }
 
