@@ -9,18 +9,18 @@ import contextlib
 import sqlite3
 from pathlib import Path
 
-RANDOM_COLUMNS = {'random', 'hash', 'token', 'fingerprint', 'identity', 'reference', 'task', 'run'}
+RANDOM_COLUMNS = {'random', 'hash', 'token', 'fingerprint', 'identity', 'reference', 'task', 'run', 'list'}
 TIME_COLUMNS = {'created_ms', 'updated_ms', 'expires_ms', 'until_ms', 'sent_ms', 'at_ms'}
 REBUILT_TABLES = {'search_block', 'search_hint', 'token_run'}
 COUNTER_COMPLETED = 5
 SPAN_MS = 29 * 86_400_000  # with a retention of 30 days, nothing expires for a day
 HEX = 'lower(hex(randomblob(32)))'
-CREATED_MS = '(:start_ms + position * :step_ms)'
+CREATED_MS = '(:start_ms + number * :step_ms)'
 
 
 def copied(column: str) -> str:
     """The SQL expression for a column of a copy. An operation's key holds its time, and whether it has a rule."""
-    if column == 'op':
+    if column in ('op', 'position'):
         return f'({CREATED_MS} << 16) + op % 2'
     if column in TIME_COLUMNS:
         return f'{column} - (op >> 16) + {CREATED_MS}'
@@ -34,7 +34,7 @@ def copied(column: str) -> str:
 def multiply(file: Path, total: int) -> None:
     with contextlib.closing(sqlite3.connect(file)) as db:
         db.executescript('PRAGMA journal_mode = OFF; PRAGMA cache_size = -1000000; PRAGMA temp_store = MEMORY;'
-                         'CREATE TEMP TABLE model AS SELECT op, rank() OVER (ORDER BY op) AS position FROM operation')
+                         'CREATE TEMP TABLE model AS SELECT op, rank() OVER (ORDER BY op) AS number FROM operation')
         real, first_ms = db.execute('SELECT count(*), min(op) >> 16 FROM operation').fetchone()
         copies, originals = [], []
         for table, in db.execute("SELECT name FROM sqlite_master WHERE type = 'table'").fetchall():
@@ -50,7 +50,7 @@ def multiply(file: Path, total: int) -> None:
                 db.execute(f'DELETE FROM {table} WHERE op IN (SELECT op FROM model)')
                 originals.append(f'INSERT INTO {table} SELECT {", ".join(columns)} FROM model_{table}')
                 copies.append(f'INSERT OR FAIL INTO {table} SELECT {", ".join(map(copied, columns))}'
-                              f' FROM model_{table} WHERE position <= :missing')
+                              f' FROM model_{table} WHERE number <= :missing')
         step_ms = SPAN_MS // max(1, total - real + 1)
         for missing in range(total - real, 0, -real):
             start_ms = first_ms - (missing + 1) * step_ms
