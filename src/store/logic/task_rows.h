@@ -67,6 +67,7 @@ struct entry_query {
 	int64_t op; /* if not 0: those of this write in its scope's list instead */
 	/* If not 0: only writes in flight on another gateway that has sent no heartbeat since. */
 	int64_t silent_ms;
+	bool is_of_scope; /* `list` is a scope's, so it has entries with ENTRY_WRITE */
 };
 
 enum { ENTRY_QUERIES_MAX = 4, REFUSALS_MAX = 16 };

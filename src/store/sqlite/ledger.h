@@ -157,6 +157,9 @@ static inline uint64_t sqlite_operation_count(const struct sqlite_ledger *ledger
 	" UNION ALL SELECT op, iif(origin_flags & 17 = 1, origin, x''), 4" /* not repeated */      \
 	" FROM operation WHERE " filter
 
+/* A write's entry in its scope's list, from its first claim; see task_rows.c. */
+#define ENTRY_HAS_HINT "(position = op AND flags & 1)"
+
 /*
  * The rows of `task_entry` that a store from before schema 14 lacks: one for each declared write of
  * a task. One whose result no client got belongs to no attempt, so all are told of it.

@@ -8,6 +8,8 @@
 
 #include "base/err.h"
 #include "store/directory.h"
+#include "store/sqlite/search.h"
+#include "store/sqlite/search_values.h"
 
 #include <stdio.h>
 
@@ -181,6 +183,8 @@ static const char *const migrations[] = {
 	"",
 	/* 14: keeps out 0.12.0, which adds no entries; task_rows.c creates the tables */
 	"INSERT OR REPLACE INTO task_entry " ENTRIES_OF_OLDER_WRITES,
+	/* 15: search_catch_up() then writes the blocks again, with hints to the entries */
+	"DELETE FROM search_block; DELETE FROM search_hint",
 };
 
 /* The last that 0.10.0 opens. Only ledger_exclude_older() takes an existing store further. */
@@ -259,9 +263,9 @@ enum { MIGRATIONS = sizeof(migrations) / sizeof(migrations[0]) };
 	"FROM rule r CROSS JOIN operation o ON o.op = r.op WHERE length(r.identity) > 0"
 
 #define ENTRIES(filter)                                                                            \
-	ENTRY_SELECT "FROM task_entry e " filter " AND e.position BETWEEN ?2 AND ?3"               \
-		     " ORDER BY e.position DESC LIMIT ?4"
-#define WITH_WRITES "CROSS JOIN operation o USING (op) LEFT JOIN rule r USING (op) WHERE "
+	ENTRY_SELECT "FROM (SELECT * FROM task_entry " filter ") e"                                \
+		     " CROSS JOIN operation o USING (op) LEFT JOIN rule r USING (op)"
+#define BY_POSITION " WHERE position BETWEEN ?1 AND ?2 ORDER BY position DESC, op DESC"
 
 const char *const ledger_sql[SQL_STATEMENTS] = {
 #define STATEMENT(name, sql) [name] = sql,
@@ -354,7 +358,9 @@ static int run_migration(sqlite3 *db, int version)
 void ledger_log_migration(struct sqlite_ledger *ledger, int percent)
 {
 	ledger->is_migrating = percent < 100;
-	store_log_migration(ledger->base.log, USABLE_VERSION, percent);
+	store_log_migration(ledger->base.log,
+			    ledger->base.engine.admits_older ? USABLE_VERSION : MIGRATIONS,
+			    percent);
 }
 
 static const char *migration_advice(int rc)
@@ -382,13 +388,13 @@ int ledger_migrate(struct sqlite_ledger *ledger, char *why, size_t why_size)
 			 path, version, (int)MIGRATIONS);
 		return fail(FAIL_STORE);
 	}
+	ledger->base.engine.admits_older = version > 0 && version < MIGRATIONS;
 	if (version > 0 && version < wanted)
 		ledger_log_migration(ledger, 0);
 	if (rc == SQLITE_OK && version < MIGRATIONS)
 		rc = task_rows_prepare(db);
 	for (; rc == SQLITE_OK && version < wanted; version++)
 		rc = run_migration(db, version);
-	ledger->base.engine.admits_older = version < MIGRATIONS;
 	if (rc == SQLITE_OK)
 		rc = old_phrases_convert(db, version == USABLE_VERSION);
 	if (rc == SQLITE_OK)
@@ -410,7 +416,10 @@ int ledger_exclude_older(struct sqlite_ledger *ledger)
 			 sqlite3_errmsg(ledger->db));
 		return fail(FAIL_STORE);
 	}
-	store_log_migration(ledger->base.log, MIGRATIONS, 100);
+	if (values_load_filter(ledger) < 0)
+		return fail(FAIL_STORE);
 	ledger->base.engine.admits_older = false;
+	ledger->is_migrating = true;
+	search_catch_up(ledger);
 	return 0;
 }

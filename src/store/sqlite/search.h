@@ -44,7 +44,7 @@ bool search_has(const struct search *search, const struct hash *hash);
 /* Before a commit: appends the blocks that are due, and shrinks those that a purge has emptied. */
 [[nodiscard]] int search_maintain(struct sqlite_ledger *ledger, size_t block_rows);
 
-/* At start-up: writes all missing blocks, as far as the disk has room, and logs its progress. */
+/* Between transactions: writes all missing blocks, as far as the disk has room, and logs that. */
 void search_catch_up(struct sqlite_ledger *ledger);
 
 #endif

@@ -1,6 +1,6 @@
 /*
  * Look-ups by the values that an operation can gain at any time: its reference, its attempts' tasks
- * and runs, and its terms.
+ * and runs, its terms, and the scope of its entry (task_rows.c).
  *
  * Each search block (search.h) has a row in `search_hint`, under the block's first key. For every
  * value in the block, it has hints (hints.h) to the first and the last operation with that value.

@@ -1,5 +1,11 @@
-/* The rows of `unique.confirm`, and the part of schema version 14 that creates them. */
-#include "store/sqlite/ledger.h"
+/*
+ * The rows of `unique.confirm`, and the part of schema version 14 that creates them.
+ *
+ * A list's name is random, so an index on it would dirty a page for each task. The usual entry,
+ * that of a write's first claim, is therefore found through hints (search_values.h). Only the
+ * others are indexed, and a read merges both kinds.
+ */
+#include "store/sqlite/search_values.h"
 
 #include "base/err.h"
 
@@ -14,8 +20,9 @@ static const char tables[] =
 	" repeats INTEGER NOT NULL, key INTEGER NOT NULL, content INTEGER NOT NULL,"
 	" shape INTEGER NOT NULL,"
 	" call_entry INTEGER NOT NULL, previous INTEGER NOT NULL,"
-	" previous_target INTEGER NOT NULL, PRIMARY KEY(list, position, op)) WITHOUT ROWID;"
-	"CREATE INDEX IF NOT EXISTS task_entry_op ON task_entry(op);"
+	" previous_target INTEGER NOT NULL, PRIMARY KEY(op, list, position)) WITHOUT ROWID;"
+	"CREATE INDEX IF NOT EXISTS task_entry_list ON task_entry(list, position, op)"
+	" WHERE NOT " ENTRY_HAS_HINT ";"
 	"CREATE TABLE IF NOT EXISTS refusal(id INTEGER PRIMARY KEY, op INTEGER NOT NULL,"
 	" scope INTEGER NOT NULL, target INTEGER NOT NULL, attempt INTEGER NOT NULL,"
 	" key INTEGER NOT NULL, loose_key INTEGER NOT NULL, pinned_uuids INTEGER NOT NULL,"
@@ -55,31 +62,77 @@ int task_rows_prepare(sqlite3 *db)
 
 int task_entry_put(struct ledger *ledger, const struct task_entry *row)
 {
-	return RUN(ledger, SQL_ENTRY_PUT, ENTRY_FIELDS(COLUMN));
+	int r = RUN(ledger, SQL_ENTRY_PUT, ENTRY_FIELDS(COLUMN));
+
+	if (r != 0 || !(row->flags & ENTRY_WRITE) || row->position != row->op)
+		return r;
+	return values_added(ledger, row->op, values_term_tag(ledger, row->list), 0);
+}
+
+/* One kind of a query's entries, newest first. */
+struct cursor {
+	struct value_lookup lookup;
+	struct task_entry row; /* all zero at the end */
+};
+
+static int advance(struct ledger *ledger, struct cursor *cursor)
+{
+	struct task_entry *row = &cursor->row;
+	int r = values_step(ledger, &cursor->lookup);
+
+	*row = (struct task_entry){};
+	if (r <= 0)
+		return r;
+	return sql_read(cursor->lookup.rows, NULL,
+			CELLS(ENTRY_FIELDS(COLUMN), COLUMN(id), ENTRY_WRITE_FIELDS(COLUMN)));
+}
+
+static int open_cursor(struct ledger *ledger, enum ledger_statement statement,
+		       const struct entry_query *query, struct cursor *out)
+{
+	out->lookup = (struct value_lookup){
+		sql_bind(ledger, statement,
+			 CELLS(COL(query->from), COL(query->to),
+			       NUM(query->op ? query->op : query->list))),
+		statement == SQL_ENTRIES_HINTED ? values_term_tag(ledger, query->list) : 0,
+		{query->from, query->to},
+		.is_newest_first = true};
+	return advance(ledger, out);
+}
+
+static bool is_newer(const struct task_entry *a, const struct task_entry *b)
+{
+	return a->position != b->position ? a->position > b->position : a->op > b->op;
+}
+
+static int visit_entries(struct ledger *ledger, const struct entry_query *query, void *context)
+{
+	struct cursor indexed = {}, hinted = {};
+	int r = open_cursor(ledger, query->op ? SQL_ENTRY_OF_WRITE : SQL_ENTRIES_INDEXED, query,
+			    &indexed);
+
+	if (r == 0 && query->is_of_scope)
+		r = open_cursor(ledger, SQL_ENTRIES_HINTED, query, &hinted);
+	for (int left = query->limit; r == 0 && left > 0 && (indexed.row.op || hinted.row.op);) {
+		struct cursor *next = is_newer(&hinted.row, &indexed.row) ? &hinted : &indexed;
+
+		query->visit(context, &next->row);
+		if (--left)
+			r = advance(ledger, next);
+	}
+	sqlite3_reset(indexed.lookup.rows);
+	sqlite3_reset(hinted.lookup.rows);
+	return r;
 }
 
 int task_entries_get(struct ledger *ledger, const struct entry_query *queries, size_t count,
 		     void *context)
 {
-	struct task_entry entry, *row = &entry;
 	int r = 0;
 
-	for (const struct entry_query *it = queries; r == 0 && it < queries + count; it++) {
-		sqlite3_stmt *rows;
-
-		if (it->silent_ms) /* there is no other gateway */
-			continue;
-		rows = sql_bind(ledger, it->op ? SQL_ENTRY_OF_WRITE : SQL_ENTRIES_GET,
-				CELLS(NUM(it->op ? it->op : it->list), COL(it->from), COL(it->to),
-				      COL(it->limit)));
-
-		while ((r = ledger_step(ledger, rows)) > 0 &&
-		       (r = sql_read(rows, NULL,
-				     CELLS(ENTRY_FIELDS(COLUMN), COLUMN(id),
-					   ENTRY_WRITE_FIELDS(COLUMN)))) == 0)
-			it->visit(context, row);
-		sqlite3_reset(rows);
-	}
+	for (const struct entry_query *it = queries; r == 0 && it < queries + count; it++)
+		if (!it->silent_ms) /* there is no other gateway */
+			r = visit_entries(ledger, it, context);
 	return r;
 }
 

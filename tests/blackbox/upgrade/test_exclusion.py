@@ -22,7 +22,7 @@ from .scenario import ORIGIN
 from .stored_v1 import Settings, Site, new_site, recorded
 from .test_stored_writes import KEYED, RECORD, begin, moved
 
-RELEASED_SCHEMA, SCHEMA = (6, 9) if ON_POSTGRES else (11, 14)
+RELEASED_SCHEMA, SCHEMA = (6, 9) if ON_POSTGRES else (11, 15)
 NEWER_STORE = 'upgrade counterfoil'
 builds_the_release = pytest.mark.long
 on_postgres = pytest.mark.skipif(not ON_POSTGRES, reason='only PostgreSQL has several gateways')

@@ -14,7 +14,7 @@ from harness.disk import SmallDisk, can_mount
 from harness.fault import FOREVER, needs_machine
 from harness.gate import command
 
-from .indexed import BLOCK_ROWS, PAYMENTS, unpacked
+from .indexed import ACTIONS, BLOCK_ROWS, INVOICES, PAYMENTS, unpacked
 
 pytestmark = needs_machine
 RELEASED_SCHEMA = 10
@@ -53,13 +53,26 @@ def assert_complete(store):
 
 def test_only_the_first_start_logs_progress(store):
     store.gate.start().stop()
-    first, *_, middle, last, excluding, excluded = lines = list(map(json.loads, progress(store.gate)))
-    assert (first['event'], last['event']) == ('store_migrating', 'store_migrated')
-    assert 0 == first['percent'] < middle['percent'] < last['percent'] == 100
-    assert (excluding['event'], excluded['event']) == ('store_migrating', 'store_migrated')
-    assert last['schema'] < excluded['schema'] == schema(store.gate.data)
+    lines = list(map(json.loads, progress(store.gate)))
+    stages = {number: list(stage) for number, stage in itertools.groupby(lines, lambda line: line['schema'])}
+    assert list(stages) == [RELEASED_SCHEMA + 1, schema(store.gate.data)]
+    for first, *_, middle, last in stages.values():
+        assert (first['event'], last['event']) == ('store_migrating', 'store_migrated')
+        assert 0 == first['percent'] < middle['percent'] < last['percent'] == 100
     store.gate.restart().stop()
     assert len(progress(store.gate)) == len(lines)
+
+
+def test_a_restarted_task_is_shown_the_writes_in_older_search_blocks(store):
+    """The blocks were written before those writes had entries, which are found only through blocks."""
+    remarks = {'route': 'POST /remarks', 'unique': {'per': 'content', 'confirm': True}}
+    store.gate.write_config(json.dumps(store.settings | {'actions': ACTIONS | {'remarks': remarks}}))
+    for n in range(2):
+        store.gate.start()
+        refusal = store.send('/remarks', {'text': 'Paid'}, task=f'job-{n}')
+        assert (refusal.status, refusal.json()['message'].count('Made: payments')) == (422, len(INVOICES) // 2)
+        store.gate.stop()
+    assert not store.writes()
 
 
 def fail_and_recover(store, fault, nth):

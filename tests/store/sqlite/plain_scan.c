@@ -47,6 +47,51 @@ static bool matches(struct ledger *ledger, const struct comparison *it, sqlite3_
 	return true;
 }
 
+#define SCAN_ENTRIES                                                                               \
+	"SELECT list, position, op FROM task_entry NOT INDEXED WHERE position BETWEEN ?1 AND ?2"   \
+	" ORDER BY list, position DESC, op DESC"
+
+struct entry_scan {
+	sqlite3_stmt *rows;
+	bool has_row, is_same;
+};
+
+static void compare_entry(void *context, const struct task_entry *entry)
+{
+	struct entry_scan *scan = context;
+
+	scan->is_same &= scan->has_row && entry->list == sqlite3_column_int64(scan->rows, 0) &&
+			 entry->position == sqlite3_column_int64(scan->rows, 1) &&
+			 entry->op == sqlite3_column_int64(scan->rows, 2);
+	scan->has_row = scan->has_row && sqlite3_step(scan->rows) == SQLITE_ROW;
+}
+
+/* Each list is read once, so it must give all of its rows. */
+static bool lists_match(struct sqlite_ledger *ledger, struct key_range keys)
+{
+	struct entry_scan scan = {.is_same = true};
+
+	require(sqlite3_prepare_v2(ledger->db, SCAN_ENTRIES, -1, &scan.rows, NULL) == SQLITE_OK);
+	sqlite3_bind_int64(scan.rows, 1, keys.first);
+	sqlite3_bind_int64(scan.rows, 2, keys.last);
+	scan.has_row = sqlite3_step(scan.rows) == SQLITE_ROW;
+	while (scan.has_row && scan.is_same) {
+		const struct entry_query query = {sqlite3_column_int64(scan.rows, 0),
+						  keys.first,
+						  keys.last,
+						  INT32_MAX,
+						  compare_entry,
+						  .is_of_scope = true};
+
+		if (task_entries_get(&ledger->base, &query, 1, &scan) != 0 ||
+		    (scan.has_row && sqlite3_column_int64(scan.rows, 0) == query.list))
+			scan.is_same = false;
+	}
+	sqlite3_finalize(scan.rows);
+	sql_release(&ledger->base);
+	return scan.is_same;
+}
+
 const char *plain_scan_find_difference(struct sqlite_ledger *ledger, struct key_range keys)
 {
 	for (size_t i = 0; i < sizeof(comparisons) / sizeof(comparisons[0]); i++) {
@@ -63,5 +108,5 @@ const char *plain_scan_find_difference(struct sqlite_ledger *ledger, struct key_
 		if (!is_same)
 			return comparisons[i].scan;
 	}
-	return NULL;
+	return lists_match(ledger, keys) ? NULL : SCAN_ENTRIES;
 }

@@ -1,6 +1,6 @@
 /*
- * Look-ups by reference, task, run and term against plain scans, with tiny search blocks: through
- * values that old operations gain, erasures, purges, rollbacks, kills and restores.
+ * Look-ups by reference, task, run, term and list against plain scans, with tiny search blocks:
+ * through values that old operations gain, erasures, purges, rollbacks, kills and restores.
  */
 #include "plain_scan.h"
 #include "world.h"
@@ -155,6 +155,16 @@ static int set_reference(const struct operation_id *id)
 	return r;
 }
 
+/* At its write's key, where it has a hint, or at that of another write, which may have one too. */
+static int add_entry(int64_t op)
+{
+	int64_t other = id_op(&model.ids[draw(SLOTS)]);
+	const struct task_entry entry = {1 + draw_value(), other && draw(3) == 0 ? other : op, op,
+					 .flags = draw(4) ? ENTRY_WRITE : ENTRY_TOLD};
+
+	return sqlite_rows.entry_put(&ledger->base, &entry);
+}
+
 static int purge(struct operation_id *id)
 {
 	struct row_hit hit = {.key = id_op(id)};
@@ -166,7 +176,7 @@ static int purge(struct operation_id *id)
 static int change(struct operation_id *id)
 {
 	int64_t op = id_op(id);
-	uint32_t choice = draw(12);
+	uint32_t choice = draw(16);
 
 	if (!op)
 		return add_attempt(insert(id), 1);
@@ -178,7 +188,7 @@ static int change(struct operation_id *id)
 		return set_reference(id);
 	if (choice < 10)
 		return sqlite_rows.operation_erase(&ledger->base, op, (struct stored_text){0});
-	return purge(id);
+	return choice < 14 ? add_entry(op) : purge(id);
 }
 
 static void check(struct key_range keys)

@@ -404,11 +404,11 @@ static int lose(struct ledger *ledger, int64_t op, bool forgets)
 	if (r != 0 || !(write.flags & ENTRY_WATCHED))
 		return r;
 	if (write.flags & ENTRY_OVER_HTTP)
-		r = ledger->rows->entries_get(ledger,
-					      &(struct entry_query){write.list, 0,
-								    write.position - 1,
-								    PREVIOUS_MAX, find_previous},
-					      1, &write);
+		r = ledger->rows->entries_get(
+			ledger,
+			&(struct entry_query){write.list, 0, write.position - 1, PREVIOUS_MAX,
+					      find_previous, .is_of_scope = true},
+			1, &write);
 	if (r == 0)
 		r = put_doubt(ledger, &place, write, ENTRY_LOST);
 	return r == 0 && forgets ? put_told(ledger, &place, op, 0) : r;
