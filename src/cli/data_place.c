@@ -30,13 +30,12 @@ static int load(const char *config, struct data_place *place)
 	const struct settings_override for_serve = {.trust.origin =
 							    is_found ? FILE_FOUND : FILE_NAMED};
 	const struct settings_override for_run = {.is_background = true, .trust = for_serve.trust};
-	struct settings_report report;
+	[[gnu::cleanup(settings_report_fini)]] struct settings_report report = {};
 	char path[PATH_MAX];
 	int r;
 
 	if (is_found && found_file_confirm(config, NULL, false) != EXIT_DONE)
 		return EXIT_USAGE;
-	settings_report_init(&report);
 	r = settings_load(config, &for_serve, &place->settings, &report);
 	if (r >= 0 && realpath(config, path) &&
 	    (r != 0 || (is_found && str_starts_with(str_from(config), STR("../"))) ||
@@ -44,7 +43,6 @@ static int load(const char *config, struct data_place *place)
 		settings_free(place->settings);
 		place->settings = NULL;
 		settings_report_fini(&report);
-		settings_report_init(&report);
 		r = settings_load(path, &for_run, &place->settings, &report);
 		if (r == 0 && place->settings->data.at[0] != '/')
 			place->settings->data =
@@ -55,7 +53,6 @@ static int load(const char *config, struct data_place *place)
 		settings_report_print(&report, stderr);
 	else if (r < 0)
 		command_message("%s", fail_text(r));
-	settings_report_fini(&report);
 	return r == 0 && place->settings->data.at ? EXIT_DONE : EXIT_USAGE;
 }
 
@@ -64,7 +61,6 @@ static int load_without_file(struct data_place *place)
 	const struct settings_override overrides = {.is_background = true};
 	[[gnu::cleanup(settings_report_fini)]] struct settings_report report = {};
 
-	settings_report_init(&report);
 	if (settings_load(NULL, &overrides, &place->settings, &report) == 0)
 		return EXIT_DONE;
 	return command_failed("%s", fail_text(FAIL_MEMORY));

@@ -132,7 +132,6 @@ bool found_file_is_trusted(const char *file, const char *data, char why[FOUND_WH
 	const struct settings_trust trust = {FILE_FOUND, data, find_objection(file, data, false)};
 	[[gnu::cleanup(settings_report_fini)]] struct settings_report report = {};
 
-	settings_report_init(&report);
 	if (settings_check_trust(file, &trust, &report))
 		return true;
 	snprintf(why, FOUND_WHY_SIZE, "%s in line %zu", report.untrusted.what,
@@ -144,14 +143,13 @@ int found_file_confirm(const char *file, const char *data, bool is_remembered)
 {
 	struct settings_trust trust = {.origin = FILE_FOUND, .data = data};
 	bool is_terminal = isatty(STDIN_FILENO) && isatty(STDERR_FILENO), is_trusted;
-	struct settings_report report;
+	[[gnu::cleanup(settings_report_fini)]] struct settings_report report = {};
 	struct hash content;
 	char path[PATH_MAX];
 
 	if (!realpath(file, path))
 		return EXIT_DONE; /* the load reports it */
 	trust.objection = find_objection(file, data, is_remembered);
-	settings_report_init(&report);
 	is_trusted = settings_check_trust(path, &trust, &report);
 	content = report.untrusted_content;
 	trust.accepted = &content;
@@ -160,7 +158,6 @@ int found_file_confirm(const char *file, const char *data, bool is_remembered)
 		is_trusted = is_terminal && command_confirm("Trust this file's present content?") &&
 			     settings_check_trust(path, &trust, &report);
 	}
-	settings_report_fini(&report);
 	if (!is_trusted && is_remembered)
 		command_message("review it, then name it once: counterfoil run --config %s --data "
 				"%s -- true",

@@ -71,7 +71,6 @@ static void refresh(const char *file, const char *data)
 	[[gnu::cleanup(settings_report_fini)]] struct settings_report unused = {};
 	struct settings *settings = NULL;
 
-	settings_report_init(&unused);
 	if (settings_load(file, &found, &settings, &unused) == 0)
 		installed_file_keep(file, settings);
 	settings_free(settings);

@@ -70,7 +70,6 @@ static const char *service_directory(const char **out_config)
 	if (access(SERVICE_CONFIG, F_OK) != 0 && errno == ENOENT)
 		return NULL;
 	snprintf(path, sizeof(path), "%s", SERVICE_DIRECTORY);
-	settings_report_init(&report);
 	if (settings_load(SERVICE_CONFIG, NULL, &settings, &report) == 0) {
 		bool is_absolute = settings->data.at[0] == '/';
 

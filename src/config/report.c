@@ -36,6 +36,7 @@ void report_add(struct settings_report *report, struct place place, const char *
 	va_start(arguments, format);
 	vsnprintf(sentence, sizeof(sentence), format, arguments);
 	va_end(arguments);
+	report->mem.ceiling = REPORT_MEMORY_MAX;
 	report->errors[report->count++] = (struct settings_error){
 		.source = keep(report, place.source),
 		.line = place.line,
@@ -68,23 +69,12 @@ void report_sort(struct settings_report *report)
 	}
 }
 
-void settings_report_init(struct settings_report *report)
-{
-	report->count = 0;
-	report->left_out = 0;
-	report->warnings = NULL;
-	report->untrusted.what = NULL;
-	report->lacks_version = report->has_non_profile_setting = false;
-	arena_init(&report->mem, REPORT_MEMORY_MAX);
-}
-
 void settings_report_fini(struct settings_report *report)
 {
 	if (!report)
 		return;
 	arena_fini(&report->mem);
-	report->count = 0;
-	report->left_out = 0;
+	*report = (struct settings_report){};
 }
 
 void settings_report_print(const struct settings_report *report, FILE *out)

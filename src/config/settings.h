@@ -545,8 +545,8 @@ struct settings_report {
 	struct arena mem;		 /* the strings */
 };
 
-void settings_report_init(struct settings_report *report);
-void settings_report_fini(struct settings_report *report); /* safe on a zeroed one */
+/* A zeroed report is empty, and so is one after this call. */
+void settings_report_fini(struct settings_report *report);
 
 /* A line each: `file:line:column: what; mend`. */
 void settings_report_print(const struct settings_report *report, FILE *out);

@@ -243,7 +243,6 @@ static int from_description(const struct drill_init_options *options, FILE *out,
 	[[gnu::cleanup(settings_report_fini)]] struct settings_report report = {};
 	int r;
 
-	settings_report_init(&report);
 	r = import(options->openapi, &(struct import_visitor){write_action, &drafting}, &report,
 		   mem);
 	settings_report_print(&report, stderr);

@@ -118,10 +118,9 @@ static void expect_explained(const struct settings_report *report, size_t size)
 static void parse(struct str text, const struct settings_override *overrides)
 {
 	struct settings *settings = NULL;
-	struct settings_report report;
+	struct settings_report report = {};
 	int r;
 
-	settings_report_init(&report);
 	r = settings_parse(text, "fuzz.yaml", overrides, &settings, &report);
 	if (r == 0) {
 		require(report.count == 0);

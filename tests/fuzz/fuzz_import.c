@@ -13,9 +13,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);
 static void expect_good(struct str text)
 {
 	struct settings *settings = NULL;
-	struct settings_report report;
+	struct settings_report report = {};
 
-	settings_report_init(&report);
 	require(settings_parse(text, "imported.yaml", NULL, &settings, &report) == 0);
 	settings_free(settings);
 	settings_report_fini(&report);
@@ -23,11 +22,10 @@ static void expect_good(struct str text)
 
 static void try_import(struct str text, const struct import_options *options)
 {
-	struct settings_report report;
+	struct settings_report report = {};
 	struct buf out;
 	int r;
 
-	settings_report_init(&report);
 	buf_init(&out, SETTINGS_FILE_MAX);
 	r = import_openapi_text(text, "fuzz.yaml", options, &out, &report);
 	if (r == 0)
@@ -51,11 +49,10 @@ static int expect_sample(void *context, const struct action *action)
 
 static void try_description(struct str text)
 {
-	struct settings_report report;
+	struct settings_report report = {};
 	struct arena mem;
 	int r;
 
-	settings_report_init(&report);
 	arena_init(&mem, SETTINGS_FILE_MAX);
 	r = import_describe_writes(&text, "fuzz.yaml",
 				   &(struct import_visitor){expect_sample, &mem}, &report);

@@ -51,7 +51,7 @@ static void expect_mendable(const struct settings_report *report)
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 {
-	struct settings_report report;
+	struct settings_report report = {};
 	struct scenario scenario;
 	struct arena mem;
 	int r;
@@ -59,7 +59,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 	if (size > SCENARIO_FILE_MAX)
 		return 0;
 	arena_init(&mem, SCENARIO_MEMORY_MAX * 8);
-	settings_report_init(&report);
 	r = scenario_parse(str_of((const char *)bytes, size), "s.yaml", NULL, &mem, &scenario,
 			   &report);
 	if (r == 0)

@@ -214,7 +214,6 @@ static int load_scenarios(const struct command_call *call, struct arena *mem,
 		[[gnu::cleanup(settings_report_fini)]] struct settings_report report = {};
 		int r;
 
-		settings_report_init(&report);
 		r = scenario_load(call->operands[i], &override, mem, &scenarios[i], &report);
 		settings_report_print(&report, stderr);
 		if (r != 0)

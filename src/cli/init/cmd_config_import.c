@@ -103,7 +103,6 @@ static int print_import(const struct command_call *call, const struct import_rul
 	[[gnu::cleanup(buf_fini)]] struct buf out = {.max = SETTINGS_FILE_MAX};
 	int r;
 
-	settings_report_init(&report);
 	r = import_openapi(call->operands[0], &options, &out, &report);
 	if (r == 0)
 		fwrite(out.at, 1, out.len, stdout);

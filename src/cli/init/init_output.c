@@ -58,7 +58,6 @@ static int save(const char *file, const struct buf *text)
 			unlink(file);
 		return EXIT_NOT_SO;
 	}
-	settings_report_init(&report);
 	r = settings_parse(buf_str(text), file, &named, &settings, &report);
 	settings_report_print(&report, stderr);
 	settings_free(settings);

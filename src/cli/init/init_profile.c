@@ -18,7 +18,6 @@ static struct settings *load(const struct profile *profile, struct arena *mem)
 	struct settings *settings = NULL;
 	[[gnu::cleanup(settings_report_fini)]] struct settings_report unused = {};
 
-	settings_report_init(&unused);
 	(void)settings_parse(text, "init", NULL, &settings, &unused);
 	return settings;
 }

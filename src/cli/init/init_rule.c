@@ -259,7 +259,6 @@ static const char *parse(struct str text, const char *file,
 	struct str wrong = {0};
 	int r;
 
-	settings_report_init(&report);
 	r = settings_parse(text, file ? file : "init", override, out_settings, &report);
 	if (r != 0 && report.count)
 		wrong = arena_printf(mem, "%s; %s", report.errors[0].what, report.errors[0].mend);

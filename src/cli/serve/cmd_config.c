@@ -79,12 +79,11 @@ static bool reload_as_profile(const char *file, bool is_certain, struct settings
 	char path[PATH_MAX];
 	const struct settings_override overrides = {.upstream = "https://api.invalid",
 						    .profile = path};
-	struct settings_report other;
+	struct settings_report other = {};
 	struct settings *loaded = NULL;
 	int r;
 
 	snprintf(path, sizeof(path), "%s%s", strpbrk(file, "./") ? "" : "./", file);
-	settings_report_init(&other);
 	r = settings_load(NULL, &overrides, &loaded, &other);
 	if (r < 0 ||
 	    (!is_certain && (r == 0 ? !describes_an_api(loaded) : other.has_non_profile_setting))) {
@@ -104,10 +103,8 @@ static bool is_valid_profile(const char *file)
 {
 	struct settings *settings = NULL;
 	[[gnu::cleanup(settings_report_fini)]] struct settings_report report = {};
-	bool is_valid;
+	bool is_valid = reload_as_profile(file, false, &settings, &report) && settings;
 
-	settings_report_init(&report);
-	is_valid = reload_as_profile(file, false, &settings, &report) && settings;
 	settings_free(settings);
 	return is_valid;
 }
@@ -120,7 +117,6 @@ static int run_check(const struct command_call *call)
 	bool is_profile;
 	int r;
 
-	settings_report_init(&report);
 	r = load(file, &settings, &report);
 	is_profile = (call->options[CHECK_PROFILE] ||
 		      (report.lacks_version && !file_has_setting(file, "upstreams.default.url"))) &&

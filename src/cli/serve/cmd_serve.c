@@ -58,16 +58,12 @@ static const struct command_option options[] = {
 static int load(const char *file, const struct settings_override *overrides,
 		struct settings **out_settings)
 {
-	struct settings_report report;
-	int r;
-
-	settings_report_init(&report);
-	r = settings_load(file, overrides, out_settings, &report);
+	[[gnu::cleanup(settings_report_fini)]] struct settings_report report = {};
+	int r = settings_load(file, overrides, out_settings, &report);
 	if (r == SETTINGS_WRONG)
 		settings_report_print(&report, stderr);
 	else if (r < 0)
 		command_message("%s", fail_text(r));
-	settings_report_fini(&report);
 	if (r == 0 && !(*out_settings)->upstream_count && !(*out_settings)->mcp.server_count &&
 	    !overrides->is_background) {
 		command_message(

@@ -50,7 +50,6 @@ static int load(struct attach_hello *hello, const char *data, struct settings **
 	int r;
 
 	buf_init(&used, sizeof(hello->environment));
-	settings_report_init(&report);
 	r = settings_load(hello->config[0] ? hello->config : NULL, &overrides, out_settings,
 			  &report);
 	if (r != 0)
@@ -184,7 +183,6 @@ struct settings *mcp_config_peek(const char *file, char *out_data)
 	[[gnu::cleanup(settings_report_fini)]] struct settings_report unused = {};
 	char path[PATH_MAX];
 
-	settings_report_init(&unused);
 	if (realpath(file, path) && settings_load(path, &overrides, &settings, &unused) == 0 &&
 	    out_data)
 		find_data(settings, path, out_data);

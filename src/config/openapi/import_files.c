@@ -282,7 +282,7 @@ int import_files_open(struct import_files *files, const char *path, struct setti
 static struct target load(struct import_files *files, const char *real_path)
 {
 	struct target *file = find_file(files, real_path);
-	struct settings_report report;
+	struct settings_report report = {};
 	int r;
 
 	if (!file)
@@ -290,7 +290,6 @@ static struct target load(struct import_files *files, const char *real_path)
 	if (file->real_path)
 		return *file;
 	file->real_path = arena_str(&files->mem, str_from(real_path)).at;
-	settings_report_init(&report);
 	r = file->real_path ? read_file(files, file->real_path, &report, &file->node) : FAIL_MEMORY;
 	if (r == SETTINGS_WRONG && report.count > 0)
 		file->error = arena_printf(&files->mem, "%s (line %zu)", report.errors[0].what,

@@ -72,7 +72,6 @@ static int passes(struct str text)
 	struct settings *settings = NULL;
 	int r;
 
-	settings_report_init(&ignored);
 	r = settings_parse(text, "import", NULL, &settings, &ignored);
 	settings_free(settings);
 	return r == FAIL_LIMIT ? SETTINGS_WRONG : r;

@@ -394,7 +394,6 @@ bool settings_file_has_changed(const struct settings *settings, const char *file
 
 	if (stat(file, &status) != 0 || !S_ISREG(status.st_mode))
 		return false; /* reading a pipe again could block */
-	settings_report_init(&unused);
 	buf_init(&text, SETTINGS_FILE_MAX + 1);
 	has_changed = file_read(file, &text, &unused) == 0 &&
 		      digest_of(buf_str(&text)) != settings->project.text;

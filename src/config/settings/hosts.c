@@ -347,7 +347,7 @@ static int fill(struct reading *reading, struct settings_upstream *upstream, str
 int settings_add_implicit_upstreams(struct settings *settings, const struct str *urls, size_t count)
 {
 	size_t first = settings->upstream_count;
-	struct settings_report report;
+	[[gnu::cleanup(settings_report_fini)]] struct settings_report report = {};
 	struct reading reading = {.settings = settings, .report = &report};
 	struct settings_upstream *all =
 		arena_zalloc(&settings->mem, (first + count + 1) * sizeof(*all));
@@ -357,10 +357,8 @@ int settings_add_implicit_upstreams(struct settings *settings, const struct str 
 		return fail(FAIL_MEMORY);
 	for (size_t i = 0; i < first; i++)
 		all[i] = settings->upstreams[i];
-	settings_report_init(&report);
 	for (size_t i = 0; r == 0 && i < count; i++)
 		r = fill(&reading, &all[first + i], urls[i]);
-	settings_report_fini(&report);
 	settings->upstreams = all;
 	settings->upstream_count += count;
 	/* The entries of MCP servers follow the upstreams, so they move up. */

@@ -115,7 +115,6 @@ static struct node *read_with(const char *file, const char *name, struct arena *
 	struct node *root = NULL, *setting = NULL;
 	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = SETTINGS_FILE_MAX + 1};
 
-	settings_report_init(&unused);
 	if (file_read(file, &text, &unused) == 0 && str_contains(buf_str(&text), first) &&
 	    yaml_read(buf_str(&text), file, mem, &unused, &root) == 0)
 		setting = node_at(root, name);

@@ -108,12 +108,11 @@ const char *search_runner_load(struct search_runner *runner, struct str file, co
 			       struct str action)
 {
 	struct settings *settings = NULL;
-	struct settings_report report;
+	struct settings_report report = {};
 	struct settings_hold *hold;
 	struct egress egress = {0};
 	char why[1024] = "there is not enough memory";
 
-	settings_report_init(&report);
 	settings_parse(file, file_name, &(struct settings_override){.is_background = true},
 		       &settings, &report);
 	if (report.count)

@@ -145,7 +145,6 @@ static int load_no_settings(struct gate *gate)
 	[[gnu::cleanup(settings_report_fini)]] struct settings_report report = {};
 	int r;
 
-	settings_report_init(&report);
 	r = settings_load(NULL, &overrides, &gate->no_settings, &report);
 	return r == 0 ? 0 : fail(FAIL_MEMORY);
 }
@@ -394,7 +393,6 @@ static bool reload(struct gate *gate, struct str server, bool needs_file)
 		loop_timer_start(&gate->control.loop, &gate->reload_timer, RELOAD_AGAIN_MS);
 		return false;
 	}
-	settings_report_init(&report);
 	if (settings_load(gate->config_file, &gate->overrides, &settings, &report) != 0) {
 		reload_refuse_errors(gate, &report);
 	} else if (settings_reloadable(gate_settings(gate), settings, gate->config_file, &report) !=

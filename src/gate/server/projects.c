@@ -157,7 +157,6 @@ static int read_file(const struct project *project, struct settings **out_settin
 	loaded = is_shared && !project->hold ? find_loaded(project) : NULL;
 	if (loaded)
 		return (*out_settings = settings_copy(loaded)) ? 0 : out_of_memory(why);
-	settings_report_init(&report);
 	r = settings_load(source->file, &overrides, out_settings, &report);
 	if (r == 0 && is_shared) {
 		loaded = *out_settings;

@@ -370,7 +370,6 @@ static struct settings *load_previous(const struct assignment *assignment,
 		if (use.server && use.project != htole64((uint64_t)assignment->project))
 			return NULL;
 	}
-	settings_report_init(&unused);
 	settings_load(source->previous_file, &overrides, &previous, &unused);
 	return previous;
 }

@@ -37,13 +37,12 @@ static void put_key(const struct api_key *key)
 void gateway_start(void)
 {
 	const struct settings_override overrides = {.data = "data"};
-	struct settings_report report;
+	struct settings_report report = {};
 	struct settings *settings;
 	char why[512] = "";
 
 	process = calloc(1, sizeof(*process));
 	require(process);
-	settings_report_init(&report);
 	require(settings_load(CONFIGURATION_FILE, &overrides, &settings, &report) == 0);
 	if (gate_open(&process->gate, CONFIGURATION_FILE, &overrides, settings, why, sizeof(why)) !=
 	    0)

@@ -57,7 +57,7 @@ int __wrap_settings_load(const char *file, const struct settings_override *overr
 		settings_report_fini(report);
 		entry->snapshot = heap_keep_since(mark);
 		entry->variant = variant;
-		settings_report_init(report);
+		*report = (struct settings_report){};
 	}
 	heap_restore(entry->snapshot);
 	entry->user = gateway_number;

@@ -20,10 +20,9 @@ static const struct settings_override upstream_alone = {.upstream = "http://127.
 static struct settings *parse(const char *text)
 {
 	struct settings *settings = NULL;
-	struct settings_report report;
+	struct settings_report report = {};
 	int r;
 
-	settings_report_init(&report);
 	r = parse_version_2(str_from(text), "gate.yaml", &upstream_alone, &settings, &report);
 	settings_report_print(&report, stderr);
 	settings_report_fini(&report);

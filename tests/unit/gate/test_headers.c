@@ -21,12 +21,11 @@ static const char one_proxy[] = "upstreams: {default: {url: 'http://127.0.0.1:1'
 static void send_on(struct sent *sent, const char *configuration, const char *lines,
 		    bool asks_identity)
 {
-	struct settings_report report;
+	struct settings_report report = {};
 	char head[1024];
 
 	snprintf(head, sizeof(head), "POST /a HTTP/1.1\r\nHost: gate.example\r\n%s", lines);
 	exchange_from(&sent->exchange, head);
-	settings_report_init(&report);
 	assert_int_equal(
 		parse_version_2(str_from(configuration), "test", NULL, &sent->settings, &report),
 		0);

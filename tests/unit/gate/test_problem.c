@@ -360,10 +360,9 @@ static void a_refusal_of_the_codec_keeps_its_status_and_words(void **state)
 
 static void help_for(const char *configuration, struct buf *page)
 {
-	struct settings_report report;
+	struct settings_report report = {};
 	struct settings *settings;
 
-	settings_report_init(&report);
 	assert_int_equal(parse_version_2(str_from(configuration), "test", NULL, &settings, &report),
 			 0);
 	buf_init(page, 256 * 1024);

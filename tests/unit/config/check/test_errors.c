@@ -30,7 +30,7 @@ static void parse_wrong(struct str text, const struct settings_override *overrid
 {
 	struct settings *settings = NULL;
 
-	settings_report_init(report);
+	*report = (struct settings_report){};
 	assert_int_equal(parse_version_2(text, "gate.yaml", overrides, &settings, report),
 			 SETTINGS_WRONG);
 	assert_null(settings);
@@ -258,9 +258,8 @@ static void malformed_yaml_is_one_error(void **state)
 {
 	for (size_t i = 0; i < sizeof(malformed) / sizeof(malformed[0]); i++) {
 		struct settings *settings = NULL;
-		struct settings_report report;
+		struct settings_report report = {};
 
-		settings_report_init(&report);
 		assert_int_equal(settings_parse(str_from(malformed[i].text), "gate.yaml",
 						&upstream_alone, &settings, &report),
 				 SETTINGS_WRONG);
@@ -308,12 +307,11 @@ static void an_upstream_is_needed(void **state)
 		expect_error(&report.errors[0], &cases[i].error);
 		settings_report_fini(&report);
 	}
-	settings_report_init(&report);
+	report = (struct settings_report){};
 	assert_int_equal(settings_parse(STR(""), "gate.yaml", NULL, &settings, &report),
 			 SETTINGS_WRONG);
 	expect_error(&report.errors[0], &(struct expected){1, 1, "the file has no settings"});
 	settings_report_fini(&report);
-	settings_report_init(&report);
 	assert_int_equal(settings_load(NULL, NULL, &settings, &report), SETTINGS_WRONG);
 	assert_int_equal(report.count, 1);
 	assert_string_equal(report.errors[0].source, "--upstream");
@@ -470,7 +468,7 @@ static void a_file_that_cannot_be_read_is_said(void **state)
 	struct settings_report report;
 
 	for (size_t i = 0; i < 2; i++) {
-		settings_report_init(&report);
+		report = (struct settings_report){};
 		assert_int_equal(settings_load(files[i], &upstream_alone, &settings, &report),
 				 SETTINGS_WRONG);
 		assert_int_equal(report.count, 1);
@@ -487,13 +485,12 @@ static void files_it_names_are_looked_at(void **state)
 				   "version: 2\n";
 	char file[] = "/tmp/counterfoil-test-XXXXXX";
 	struct settings *settings = NULL;
-	struct settings_report report;
+	struct settings_report report = {};
 	int fd = mkstemp(file);
 
 	assert_true(fd >= 0);
 	assert_int_equal(write(fd, text, sizeof(text) - 1), sizeof(text) - 1);
 	close(fd);
-	settings_report_init(&report);
 	assert_int_equal(settings_load(file, NULL, &settings, &report), SETTINGS_WRONG);
 	unlink(file);
 	assert_int_equal(report.count, 3);
@@ -503,7 +500,6 @@ static void files_it_names_are_looked_at(void **state)
 	assert_int_equal(report.errors[2].column, 48);
 	settings_report_fini(&report);
 
-	settings_report_init(&report);
 	assert_int_equal(settings_parse(str_from(text), "memory", NULL, &settings, &report), 0);
 	settings_free(settings);
 	settings_report_fini(&report);

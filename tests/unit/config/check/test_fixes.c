@@ -20,14 +20,13 @@ __attribute__((format(printf, 2, 3))) static void assert_fix(const char *fix, co
 	char text[TEXT_MAX] = "upstreams:\n  default: {url: \"http://127.0.0.1:9\"}\n";
 	size_t len = strlen(text);
 	struct settings *settings = NULL;
-	struct settings_report report;
+	struct settings_report report = {};
 	va_list arguments;
 	bool has_fix;
 
 	va_start(arguments, format);
 	(void)vsnprintf(text + len, sizeof(text) - len, format, arguments);
 	va_end(arguments);
-	settings_report_init(&report);
 	has_fix = parse_version_2(str_from(text), "gate.yaml", NULL, &settings, &report) > 0 &&
 		  report.count == 1 && strstr(report.errors[0].mend, fix);
 	if (!has_fix)

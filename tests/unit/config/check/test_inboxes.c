@@ -42,7 +42,7 @@ static void make_folder(struct folder *folder)
 	assert_non_null(mkdtemp(folder->path));
 	snprintf(folder->secrets, sizeof(folder->secrets), "%s/secrets", folder->path);
 	snprintf(folder->config, sizeof(folder->config), "%s/gate.yaml", folder->path);
-	settings_report_init(&folder->report);
+	folder->report = (struct settings_report){};
 }
 
 static void drop_folder(struct folder *folder)
@@ -220,10 +220,9 @@ static void each_error_of_an_inbox_stands_where_it_is(void **state)
 	for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
 		static const struct settings_override upstream = {.upstream = "http://b"};
 		struct settings *settings = NULL;
-		struct settings_report report;
+		struct settings_report report = {};
 		char text[512];
 
-		settings_report_init(&report);
 		snprintf(text, sizeof(text), "actions:\n  a: %s\n", wrong[i].text);
 		assert_int_equal(
 			parse_version_2(str_from(text), "gate.yaml", &upstream, &settings, &report),

@@ -43,7 +43,7 @@ static int load(struct folder *folder, const char *secret, mode_t mode)
 	assert_non_null(mkdtemp(folder->path));
 	snprintf(folder->secret, sizeof(folder->secret), "%s/secret", folder->path);
 	snprintf(folder->config, sizeof(folder->config), "%s/gate.yaml", folder->path);
-	settings_report_init(&folder->report);
+	folder->report = (struct settings_report){};
 	write_file(folder->secret, secret, mode);
 	snprintf(text, sizeof(text),
 		 "notify: {url: \"https://chat.test/hooks/a\", secret_file: %s, timeout: 2s}\n"
@@ -82,9 +82,8 @@ static void the_secret_is_read_with_the_rest(void **state)
 static void nobody_is_told_unless_it_is_said(void **state)
 {
 	struct settings *settings = NULL;
-	struct settings_report report;
+	struct settings_report report = {};
 
-	settings_report_init(&report);
 	assert_int_equal(parse_version_2(STR("notify: {timeout: 3s}"), "gate.yaml", &upstream,
 					 &settings, &report),
 			 0);
@@ -120,9 +119,8 @@ static void one_needs_the_other(void **state)
 
 	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
 		struct settings *settings = NULL;
-		struct settings_report report;
+		struct settings_report report = {};
 
-		settings_report_init(&report);
 		assert_int_equal(parse_version_2(str_from(texts[i]), "gate.yaml", &upstream,
 						 &settings, &report),
 				 SETTINGS_WRONG);

@@ -130,7 +130,7 @@ static bool warns_once(const struct settings_report *report, const char *fix)
 static void assert_warning(struct parts parts, const char *fix)
 {
 	struct settings *settings = NULL;
-	struct settings_report report;
+	struct settings_report report = {};
 	char text[TEXT_MAX];
 	bool is_right = false;
 
@@ -141,7 +141,6 @@ static void assert_warning(struct parts parts, const char *fix)
 		       "env: {type: string, default: dev}}, %s}}\n",
 		       parts.upstream ? parts.upstream : "", parts.accounts ? parts.accounts : "",
 		       parts.route ? parts.route : "/a/{id}", parts.rules ? parts.rules : "");
-	settings_report_init(&report);
 	if (parse_version_2(str_from(text), "gate.yaml", NULL, &settings, &report) == 0) {
 		report.warnings = settings->warnings;
 		is_right = fix ? warns_once(&report, fix) : !report.warnings;
@@ -261,11 +260,10 @@ static void an_invalid_rule_is_reported(void **state)
 	for (size_t i = 0; i < sizeof(errors) / sizeof(errors[0]); i++) {
 		const char *text = errors[i].text;
 		struct settings *settings = NULL;
-		struct settings_report report;
+		struct settings_report report = {};
 		bool is_reported;
 		int r;
 
-		settings_report_init(&report);
 		r = parse_version_2(str_from(text), "gate.yaml", NULL, &settings, &report);
 		is_reported = r == SETTINGS_WRONG && is_printed(&report, errors[i].message);
 		if (!is_reported)

@@ -610,11 +610,10 @@ static const char *const unnatural[] = {
 static void expect_alone(const char *text, size_t line, const struct wrong *wrong)
 {
 	struct settings *settings = NULL;
-	struct settings_report report;
+	struct settings_report report = {};
 	const struct settings_error *error = &report.errors[0];
 	int r;
 
-	settings_report_init(&report);
 	r = parse_version_2(str_from(text), "gate.yaml", &upstream_alone, &settings, &report);
 	if (r != SETTINGS_WRONG || report.count != 1) {
 		settings_report_print(&report, stderr);

@@ -16,13 +16,12 @@ static struct settings *import(const char *document)
 	const struct import_options options = {.rules = &rule, .rule_count = 1};
 	struct rule_part id = {.name = STR("id"), .pointer = STR("/id")};
 	struct settings *settings = NULL;
-	struct settings_report report;
+	struct settings_report report = {};
 	struct buf text;
 	int r;
 
 	rule.named =
 		(struct named_pattern){STR("POST /* by id"), "POST\0/*\0", {.by = &id, .count = 1}};
-	settings_report_init(&report);
 	buf_init(&text, SETTINGS_FILE_MAX);
 	r = import_openapi_text(str_from(document), "api.yaml", &options, &text, &report);
 	if (r == 0)
@@ -104,10 +103,9 @@ static void other_documents_are_refused(void **state)
 	};
 
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-		struct settings_report report;
+		struct settings_report report = {};
 		struct buf out;
 
-		settings_report_init(&report);
 		buf_init(&out, SETTINGS_FILE_MAX);
 		assert_int_equal(import_openapi_text(str_from(cases[i].text), "api.yaml", &options,
 						     &out, &report),

@@ -159,9 +159,8 @@ static void actions_change_on_reload(void **state)
 {
 	struct settings *old = parse("actions: {a: {route: POST /a}}");
 	struct settings *new = parse("actions: {b: {route: POST /b, natural: true}}");
-	struct settings_report report;
+	struct settings_report report = {};
 
-	settings_report_init(&report);
 	assert_int_equal(settings_reloadable(old, new, "gate.yaml", &report), 0);
 	settings_report_fini(&report);
 	settings_free(old);
@@ -344,11 +343,10 @@ static void expect_alone(const char *text, size_t line, size_t column, const cha
 			 const char *mend)
 {
 	struct settings *settings = NULL;
-	struct settings_report report;
+	struct settings_report report = {};
 	const struct settings_error *error = &report.errors[0];
 	int r;
 
-	settings_report_init(&report);
 	r = parse_version_2(str_from(text), "gate.yaml", &upstream_alone, &settings, &report);
 	if (r != SETTINGS_WRONG || report.count != 1) {
 		settings_report_print(&report, stderr);
@@ -391,9 +389,8 @@ static void each_error_of_a_field_stands_where_it_is(void **state)
 static void a_secret_is_not_repeated(void **state)
 {
 	struct settings *settings = NULL;
-	struct settings_report report;
+	struct settings_report report = {};
 
-	settings_report_init(&report);
 	assert_int_equal(
 		parse_version_2(STR("actions: {a: {route: POST /a, fields: {f: {type: string,\n"
 				    "  secret: true, max_length: 2, default: hunter}}}}"),
@@ -418,10 +415,9 @@ static void write_nested(struct buf *text, int depth)
 static void fields_nest_up_to_a_bound(void **state)
 {
 	struct settings *settings = NULL;
-	struct settings_report report;
+	struct settings_report report = {};
 	struct buf text;
 
-	settings_report_init(&report);
 	buf_init(&text, 4096);
 	write_nested(&text, SETTINGS_FIELD_DEPTH_MAX);
 	assert_int_equal(parse_version_2(buf_str(&text), "a", &upstream_alone, &settings, &report),
@@ -440,10 +436,9 @@ static void fields_nest_up_to_a_bound(void **state)
 static void actions_and_fields_are_bounded(void **state)
 {
 	struct settings *settings = NULL;
-	struct settings_report report;
+	struct settings_report report = {};
 	struct buf text;
 
-	settings_report_init(&report);
 	buf_init(&text, 1 << 20);
 	buf_append_str(&text, STR("actions:\n"));
 	for (int i = 0; i <= SETTINGS_ACTIONS_MAX; i++)
@@ -466,10 +461,9 @@ static void actions_and_fields_are_bounded(void **state)
 static void all_errors_come_at_once(void **state)
 {
 	struct settings *settings = NULL;
-	struct settings_report report;
+	struct settings_report report = {};
 	static const size_t lines[] = {4, 5, 6, 8, 9, 11};
 
-	settings_report_init(&report);
 	assert_int_equal(parse_version_2(STR("actions:\n"
 					     "  a:\n"
 					     "    route: POST /a\n"

@@ -20,10 +20,9 @@ static const struct settings_override upstream_alone = {.upstream = "http://127.
 static struct settings *parse_with(const char *text, const struct settings_override *overrides)
 {
 	struct settings *settings = NULL;
-	struct settings_report report;
+	struct settings_report report = {};
 	int r;
 
-	settings_report_init(&report);
 	r = parse_version_2(str_from(text), "gate.yaml", overrides, &settings, &report);
 	settings_report_print(&report, stderr);
 	settings_report_fini(&report);
@@ -125,10 +124,9 @@ static void expect_default_upstream(const struct settings *settings)
 static struct settings *parse_file(const char *text)
 {
 	struct settings *settings = NULL;
-	struct settings_report report;
+	struct settings_report report = {};
 	int r;
 
-	settings_report_init(&report);
 	r = settings_parse(str_from(text), "gate.yaml", &upstream_alone, &settings, &report);
 	settings_report_print(&report, stderr);
 	settings_report_fini(&report);
@@ -273,11 +271,10 @@ static void options_win_over_the_file(void **state)
 static size_t reload_errors(const char *old_text, const char *new_text)
 {
 	struct settings *old = parse(old_text), *new = parse(new_text);
-	struct settings_report report;
+	struct settings_report report = {};
 	size_t count;
 	int r;
 
-	settings_report_init(&report);
 	r = settings_reloadable(old, new, "gate.yaml", &report);
 	count = report.count;
 	assert_int_equal(r, count ? SETTINGS_WRONG : 0);

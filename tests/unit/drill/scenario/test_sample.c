@@ -20,14 +20,13 @@ static int teardown(void **state)
 static const struct action *action(struct str rest)
 {
 	struct str text;
-	struct settings_report report;
+	struct settings_report report = {};
 
 	arena_init(&mem, TEST_MEMORY_MAX);
 	text = arena_printf(&mem,
 			    "upstreams: {default: {url: \"http://127.0.0.1:9000\"}}\nactions:\n  "
 			    "act:\n%.*s",
 			    STR_ARG(rest));
-	settings_report_init(&report);
 	assert_int_equal(parse_version_2(text, "test", NULL, &settings, &report), 0);
 	settings_report_fini(&report);
 	return &settings->actions[0];

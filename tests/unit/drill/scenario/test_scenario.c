@@ -25,7 +25,7 @@ struct read {
 static void read_text(struct read *read, const char *text, const struct scenario_override *override)
 {
 	arena_init(&read->mem, SCENARIO_MEMORY_MAX);
-	settings_report_init(&read->report);
+	read->report = (struct settings_report){};
 	read->result = scenario_parse(str_from(text), "s.yaml", override, &read->mem,
 				      &read->scenario, &read->report);
 	if (read->result == 0)

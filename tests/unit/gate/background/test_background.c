@@ -157,11 +157,10 @@ static struct settings *settings_for(int port)
 		"            absent: {status: 200, empty: /data}, settle: 3s, every: 1s}\n";
 	struct settings *settings = NULL;
 	struct settings_override none = {0};
-	struct settings_report report;
+	struct settings_report report = {};
 	char text[1024];
 
 	snprintf(text, sizeof(text), format, port);
-	settings_report_init(&report);
 	if (parse_version_2(str_from(text), "test", &none, &settings, &report) != 0)
 		settings_report_print(&report, stderr);
 	assert_non_null(settings);

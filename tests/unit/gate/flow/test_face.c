@@ -203,12 +203,11 @@ static int set_up(void **state)
 	struct worker *worker = &world.worker;
 	const struct settings_override none = {0};
 	struct settings *settings = NULL;
-	struct settings_report report;
+	struct settings_report report = {};
 	char why[128];
 
 	memset(&world, 0, sizeof(world));
 	arena_init(&world.mem, MEMORY);
-	settings_report_init(&report);
 	assert_int_equal(parse_version_2(str_from(config), "test", &none, &settings, &report), 0);
 	settings_report_fini(&report);
 	gate->env = &env_machine;

@@ -21,7 +21,7 @@ int probes_setup(void **state)
 	static struct probes probes;
 	const char *path = getenv("PROBE_VECTORS");
 	FILE *file = path ? fopen(path, "rb") : NULL;
-	struct settings_report report;
+	struct settings_report report = {};
 	struct json_error error;
 	struct str config;
 	size_t len;
@@ -38,7 +38,6 @@ int probes_setup(void **state)
 		fail_msg("%s:%zu: %s", path, error.line, error.detail);
 	r = json_canonical_str(json_member(probes.vectors, STR("config")), &probes.mem, &config);
 	assert_int_equal(r, 0);
-	settings_report_init(&report);
 	r = parse_version_2(config, path, &upstream, &probes.settings, &report);
 	settings_report_print(&report, stderr);
 	settings_report_fini(&report);

@@ -14,13 +14,12 @@ struct written {
 /* The rules of the one action in this configuration. */
 static void write_rules(struct written *written, const char *action)
 {
-	struct settings_report report;
+	struct settings_report report = {};
 	struct json_writer json;
 	char text[2048];
 
 	snprintf(text, sizeof(text),
 		 "upstreams: {default: {url: 'http://127.0.0.1:1'}}\nactions: {%s}\n", action);
-	settings_report_init(&report);
 	if (parse_version_2(str_from(text), "test", NULL, &written->settings, &report) != 0) {
 		settings_report_print(&report, stderr);
 		fail();

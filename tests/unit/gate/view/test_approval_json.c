@@ -20,9 +20,8 @@ struct written {
 
 static void begin(struct written *written, struct json_writer *json)
 {
-	struct settings_report report;
+	struct settings_report report = {};
 
-	settings_report_init(&report);
 	assert_int_equal(
 		parse_version_2(str_from(config), "test", NULL, &written->settings, &report), 0);
 	settings_report_fini(&report);

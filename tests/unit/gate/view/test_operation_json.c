@@ -20,11 +20,10 @@ static void write_for(struct written *written, const struct store_command *find,
 	static const char text[] = "upstreams: {default: {url: 'http://127.0.0.1:1'}}\n"
 				   "actions: {pay: {route: POST /pay, downstream_key: X-Key}, "
 				   "tell: {route: POST /tell}}\n";
-	struct settings_report report;
+	struct settings_report report = {};
 	struct settings *settings;
 	struct json_writer json;
 
-	settings_report_init(&report);
 	assert_int_equal(parse_version_2(str_from(text), "test", NULL, &settings, &report), 0);
 	buf_init(&written->text, 64 * 1024);
 	arena_init(&written->mem, 1024 * 1024);

@@ -62,13 +62,12 @@ struct str lines_of(const struct json_value *headers, struct arena *mem)
 int run_word_tests(const char *file, struct CMUnitTest *tests, size_t count)
 {
 	static const struct settings_override upstream = {.upstream = "http://127.0.0.1:9000"};
-	struct settings_report report;
+	struct settings_report report = {};
 	struct settings *settings;
 	struct arena mem;
 	struct fixture fixture = {.mem = &mem};
 	int r;
 
-	settings_report_init(&report);
 	require(settings_parse(str_from(file), "test", &upstream, &settings, &report) == 0);
 	settings_report_fini(&report);
 	fixture.settings = settings;
