@@ -43,14 +43,6 @@ bool check_gives(const struct reading *reading, const char *path)
 	return node_at(reading->root, path) != NULL;
 }
 
-/* Has its value been reported as wrong? Then the member holds the default. */
-bool check_is_refused(const struct reading *reading, const char *path)
-{
-	const struct node *node = node_at(reading->root, path);
-
-	return node && node->is_refused;
-}
-
 static bool is_any(const struct settings_address *address)
 {
 	return str_equal(address->host, address->is_ipv6 ? STR("::") : STR("0.0.0.0"));
@@ -72,9 +64,9 @@ static void check_listeners(struct reading *reading)
 {
 	const struct settings *settings = reading->settings;
 
-	if (check_is_refused(reading, "admin"))
+	if (node_is_refused(reading->root, "admin"))
 		return;
-	if (!check_is_refused(reading, "listen") &&
+	if (!node_is_refused(reading->root, "listen") &&
 	    addresses_collide(&settings->listen, &settings->admin))
 		report_add(reading->report, check_place(reading, "admin"),
 			   "use a different address or port for each listener",
@@ -126,8 +118,8 @@ static void check_memory_budget(struct reading *reading, size_t body)
 	if (!check_gives(reading, "limits.memory")) {
 		if (*budget < BUDGET_PER_BODY * body)
 			*budget = BUDGET_PER_BODY * body;
-	} else if (!check_is_refused(reading, "limits.memory") &&
-		   !check_is_refused(reading, "limits.max_body") &&
+	} else if (!node_is_refused(reading->root, "limits.memory") &&
+		   !node_is_refused(reading->root, "limits.max_body") &&
 		   *budget < MEMORY_PER_BODY_MIN * body) {
 		report_add(reading->report, check_place(reading, "limits.memory"),
 			   "make it at least twice the largest max_body, or remove it",
@@ -149,8 +141,8 @@ static void check_memory(struct reading *reading)
 			settings->limits.request_memory = MEMORY_PER_BODY * body;
 		return;
 	}
-	if (check_is_refused(reading, "limits.request_memory") ||
-	    check_is_refused(reading, "limits.max_body"))
+	if (node_is_refused(reading->root, "limits.request_memory") ||
+	    node_is_refused(reading->root, "limits.max_body"))
 		return;
 	if (settings->limits.request_memory < MEMORY_PER_BODY_MIN * body)
 		report_add(reading->report, check_place(reading, "limits.request_memory"),
@@ -164,8 +156,8 @@ static void check_outbox(struct reading *reading)
 {
 	const struct settings *settings = reading->settings;
 
-	if (check_is_refused(reading, "outbox.first_pause") ||
-	    check_is_refused(reading, "outbox.max_pause") ||
+	if (node_is_refused(reading->root, "outbox.first_pause") ||
+	    node_is_refused(reading->root, "outbox.max_pause") ||
 	    settings->outbox.first_pause_ms <= settings->outbox.max_pause_ms)
 		return;
 	report_add(reading->report,
@@ -239,7 +231,7 @@ static void check_loops(struct reading *reading)
 	const struct settings *settings = reading->settings;
 	char path[128];
 
-	if (check_is_refused(reading, "listen"))
+	if (node_is_refused(reading->root, "listen"))
 		return;
 	for (size_t i = 0; i < settings->upstream_count; i++) {
 		const struct settings_upstream *upstream = &settings->upstreams[i];
@@ -366,9 +358,8 @@ int check_settings(struct reading *reading)
 	check_master_key(reading);
 	check_store(reading);
 	r = check_audit(reading);
-	if (r != 0)
-		return r;
-	r = check_accounts(reading);
+	if (r == 0)
+		r = check_accounts(reading);
 	if (r != 0)
 		return r;
 	check_notify(reading);
@@ -380,12 +371,10 @@ int check_settings(struct reading *reading)
 	check_proxy(reading);
 	check_access_lists(reading);
 	check_credential_headers(reading);
-	r = name_services(reading->settings);
-	if (r != 0)
-		return r;
 	check_memory(reading);
-	if (!reading->may_look)
-		return 0;
+	r = name_services(reading->settings);
+	if (r != 0 || !reading->may_look)
+		return r;
 	check_files(reading);
 	return check_notify_secrets(reading);
 }
@@ -408,7 +397,6 @@ void check_upstream(struct reading *reading, struct settings_upstream *upstream,
 		    const struct node *key)
 {
 	const struct node *connect = node_at(key->value, "connect_timeout");
-	const struct node *timeout = node_at(key->value, "timeout");
 	const struct node *ca_file = node_at(key->value, "ca_file");
 	bool is_longer = upstream->connect_timeout_ms > upstream->timeout_ms;
 
@@ -417,10 +405,10 @@ void check_upstream(struct reading *reading, struct settings_upstream *upstream,
 			   key->place.line ? "add url: http://HOST:PORT"
 					   : "give the address of your server with --upstream URL",
 			   "the upstream %s has no url", upstream->name.at);
-	upstream->has_timeout = timeout != NULL;
+	upstream->has_timeout = node_at(key->value, "timeout") != NULL;
 	if (!connect && is_longer)
 		upstream->connect_timeout_ms = upstream->timeout_ms;
-	if (connect && !connect->is_refused && !(timeout && timeout->is_refused) && is_longer)
+	if (connect && !connect->is_refused && !node_is_refused(key->value, "timeout") && is_longer)
 		report_add(reading->report, connect->place, "lower or remove connect_timeout",
 			   "connect_timeout is longer than timeout");
 	if (ca_file && !ca_file->is_refused && !upstream->verify)

@@ -103,8 +103,8 @@ static void check_header(struct reading *reading)
 
 	if (reading->settings->accounts.from != SETTINGS_ACCOUNTS_HEADER)
 		return;
-	if (!check_is_refused(reading, "accounts.header.trusted") && header->trusted.count == 0 &&
-	    check_gives(reading, "accounts.header.trusted"))
+	if (!node_is_refused(reading->root, "accounts.header.trusted") &&
+	    header->trusted.count == 0 && check_gives(reading, "accounts.header.trusted"))
 		report_add(
 			reading->report, check_place(reading, "accounts.header.trusted"),
 			"list the addresses of the proxies that set the headers, such as 127.0.0.1",
@@ -219,7 +219,7 @@ int check_accounts(struct reading *reading)
 						"accounts.header.trusted"};
 
 	check_asking(reading);
-	if (check_is_refused(reading, "accounts.from"))
+	if (node_is_refused(reading->root, "accounts.from"))
 		return 0;
 	check_way(reading, SETTINGS_ACCOUNTS_JWT, of_jwt, sizeof(of_jwt) / sizeof(of_jwt[0]));
 	check_way(reading, SETTINGS_ACCOUNTS_HEADER, of_header,

@@ -26,9 +26,7 @@ bool draft_gives(const struct action_draft *draft, const char *path)
 
 bool draft_is_refused(const struct action_draft *draft, const char *path)
 {
-	const struct node *node = node_at(draft->key->value, path);
-
-	return node && node->is_refused;
+	return node_is_refused(draft->key->value, path);
 }
 
 bool draft_knows_fields(const struct action_draft *draft)
@@ -37,23 +35,32 @@ bool draft_knows_fields(const struct action_draft *draft)
 }
 
 /* An upstream that stands in the file and was refused has been reported. */
-static void find_upstream(struct reading *reading, struct action_draft *draft)
+const struct settings_upstream *need_upstream(struct reading *reading, struct str name,
+					      struct place place)
 {
-	struct settings *settings = reading->settings;
-	const struct node *upstreams = node_at(reading->root, "upstreams");
-	struct str name = draft->upstream.len > 0 ? draft->upstream : STR("default");
+	const struct settings *settings = reading->settings;
 
 	for (size_t i = 0; i < settings->upstream_count; i++) {
-		if (str_equal(settings->upstreams[i].name, name)) {
-			draft->action.upstream = i;
-			return;
-		}
+		if (str_equal(settings->upstreams[i].name, name))
+			return &settings->upstreams[i];
 	}
-	if (draft->upstream.len == 0 || node_key(upstreams, name))
-		return;
-	report_add(reading->report, draft_place(draft, "upstream"),
-		   "declare it under upstreams, or use an existing name", "unknown upstream `%s`",
-		   QUOTE(name));
+	if (!node_key(node_at(reading->root, "upstreams"), name))
+		report_add(reading->report, place,
+			   "declare it under upstreams, or use an existing name",
+			   "unknown upstream `%s`", QUOTE(name));
+	return NULL;
+}
+
+/* Without a name it has index 0, which is that of `default`. */
+static void find_upstream(struct reading *reading, struct action_draft *draft)
+{
+	const struct settings_upstream *named =
+		draft->upstream.len
+			? need_upstream(reading, draft->upstream, draft_place(draft, "upstream"))
+			: NULL;
+
+	if (named)
+		draft->action.upstream = (size_t)(named - reading->settings->upstreams);
 }
 
 static void take_statuses(struct reading *reading, struct action_draft *draft)
@@ -193,42 +200,34 @@ static void check_headers(struct reading *reading, struct action_draft *draft)
 	}
 }
 
-/* A field that people may be shown under that name; false, and reported, when there is none. */
-static void check_summary_name(struct reading *reading, struct action_draft *draft, struct str name)
+void check_summary_name(struct reading *reading, const struct action_draft *draft, const char *path,
+			struct str name)
 {
 	const struct action *action = &draft->action;
 	const struct action_field *field = action_summary_field(action, name);
 	size_t unused;
 
 	if (field && field->is_secret)
-		report_add(reading->report, draft_place(draft, "summary"),
-			   "remove it from the summary",
-			   "summary would reveal the secret field {%s}", QUOTE(name));
+		report_add(reading->report, draft_place(draft, path), "remove it from the summary",
+			   "%s would reveal the secret field {%s}", path, QUOTE(name));
 	else if (!field && !route_parameter(&action->route, name, &unused))
-		report_add(reading->report, draft_place(draft, "summary"),
+		report_add(reading->report, draft_place(draft, path),
 			   "use a declared field or a route parameter",
-			   "summary uses {%s}, which is not declared", QUOTE(name));
+			   "%s uses {%s}, which is not declared", path, QUOTE(name));
 }
 
 static void check_summary(struct reading *reading, struct action_draft *draft)
 {
-	struct str rest = draft->action.summary;
-	size_t open = str_find(rest, '{');
+	struct str rest = draft->action.summary, name;
 
-	while (open < rest.len) {
-		size_t close;
-
-		rest = str_from_index(rest, open + 1);
-		close = str_find(rest, '}');
-		if (close == rest.len) {
+	while (str_split(&rest, '{', &name) && rest.at) {
+		str_split(&rest, '}', &name);
+		if (rest.at)
+			check_summary_name(reading, draft, "summary", name);
+		else
 			report_add(reading->report, draft_place(draft, "summary"),
 				   "add the closing brace, as in {field}",
 				   "summary has an unclosed {");
-			return;
-		}
-		check_summary_name(reading, draft, str_of(rest.at, close));
-		rest = str_from_index(rest, close + 1);
-		open = str_find(rest, '{');
 	}
 }
 

@@ -140,20 +140,10 @@ static void check_matches(const struct asking *asking)
 			 "uses `matches` on a field that is not a string");
 }
 
-/* Which of its tests it has; all but one are too many. */
-static size_t count_tests(const struct asking *asking)
-{
-	static const char *const tests[] = {"is", "in", "over", "matches"};
-	size_t count = 0;
-
-	for (size_t i = 0; i < sizeof(tests) / sizeof(tests[0]); i++)
-		count += gives(asking, tests[i]);
-	return count;
-}
-
 static bool has_one_test(const struct asking *asking)
 {
-	size_t tests = count_tests(asking);
+	int tests = gives(asking, "is") + gives(asking, "in") + gives(asking, "over") +
+		    gives(asking, "matches");
 	bool is_first_use = gives(asking, "first_use"), has_field = gives(asking, "field");
 	const char *why = NULL;
 
@@ -172,20 +162,6 @@ static bool has_one_test(const struct asking *asking)
 		   "100000}, or {first_use: agent} alone",
 		   "an approval.when condition %s", why);
 	return false;
-}
-
-static void put_condition(const struct when_draft *draft, const struct rule_part *part,
-			  struct rule_approval_condition *out)
-{
-	*out = (struct rule_approval_condition){
-		.part = *part,
-		.choices = draft->in.values,
-		.choice_count = draft->in.count,
-		.over = draft->over,
-		.currency = draft->currency,
-		.pattern_text = draft->pattern.pattern_text,
-		.pattern = draft->pattern.pattern,
-	};
 }
 
 /* 0 or FAIL_MEMORY; wrong ones are reported. */
@@ -217,7 +193,15 @@ static int check_condition(struct reading *reading, const struct action_draft *d
 		check_over(&asking);
 	else
 		check_matches(&asking);
-	put_condition(when, &naming.part, out);
+	*out = (struct rule_approval_condition){
+		.part = naming.part,
+		.choices = when->in.values,
+		.choice_count = when->in.count,
+		.over = when->over,
+		.currency = when->currency,
+		.pattern_text = when->pattern.pattern_text,
+		.pattern = when->pattern.pattern,
+	};
 	return 0;
 }
 
@@ -268,26 +252,13 @@ static void check_people(struct reading *reading, struct action_draft *draft)
 /* Names in what people are shown. */
 static void check_summary(struct reading *reading, const struct action_draft *draft)
 {
-	const struct action *action = &draft->action;
-	struct str rest = action->approval.summary, literal, name;
-	struct place place = draft_place(draft, "approval.summary");
-	size_t unused;
+	struct str rest = draft->action.approval.summary, literal, name;
 
 	if (draft_is_refused(draft, "fields") || draft_is_refused(draft, "route"))
 		return;
 	while (template_next(&rest, &literal, &name)) {
-		const struct action_field *field = action_summary_field(action, name);
-
-		if (!name.len)
-			continue;
-		if (field && field->is_secret)
-			report_add(reading->report, place, "remove it from the summary",
-				   "approval.summary would reveal the secret field {%s}",
-				   QUOTE(name));
-		else if (!field && !route_parameter(&action->route, name, &unused))
-			report_add(
-				reading->report, place, "use a declared field or a route parameter",
-				"approval.summary uses {%s}, which is not declared", QUOTE(name));
+		if (name.len)
+			check_summary_name(reading, draft, "approval.summary", name);
 	}
 }
 

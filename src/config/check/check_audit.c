@@ -18,7 +18,8 @@ static void check_origin(struct reading *reading)
 {
 	struct str origin = reading->settings->audit.origin;
 
-	if (check_is_refused(reading, "audit.origin") || !origin.len || note_name_is_good(origin))
+	if (node_is_refused(reading->root, "audit.origin") || !origin.len ||
+	    note_name_is_good(origin))
 		return;
 	report_add(reading->report, check_place(reading, "audit.origin"),
 		   "use a name such as counterfoil.example.com/payments",
@@ -50,26 +51,10 @@ static int check_url(struct reading *reading, const struct node *item, const cha
 	return 0;
 }
 
-/* The texts are there, one for each item. */
-static bool are_whole(const struct node *list, const struct text_list *texts)
+static int check_anchor(struct reading *reading, const struct node *item, struct str *setting)
 {
-	return list && !list->is_refused && list->kind == NODE_LIST && list->count == texts->count;
-}
-
-static int check_anchors(struct reading *reading)
-{
-	const struct node *list = node_at(reading->root, "audit.anchors");
-	struct text_list *anchors = &reading->settings->audit.anchors;
-	size_t i = 0;
-	int r = 0;
-
-	if (!are_whole(list, anchors))
-		return 0;
-	for (const struct node *item = list->first; r == 0 && item; item = item->next, i++)
-		if (remote_is_url(anchors->texts[i]))
-			r = check_url(reading, item, "the anchor", anchors->texts[i],
-				      &anchors->texts[i]);
-	return r;
+	return remote_is_url(*setting) ? check_url(reading, item, "the anchor", *setting, setting)
+				       : 0;
 }
 
 static int check_witness(struct reading *reading, const struct node *item, struct str *setting)
@@ -90,24 +75,23 @@ static int check_witness(struct reading *reading, const struct node *item, struc
 	r = check_url(reading, item, "the witness", url, &url);
 	if (r != 0)
 		return r;
-	setting->at =
-		arena_printf(&reading->settings->mem, "%.*s %.*s", STR_ARG(url), STR_ARG(key_text))
-			.at;
-	setting->len = url.len + 1 + key_text.len;
+	*setting =
+		arena_printf(&reading->settings->mem, "%.*s %.*s", STR_ARG(url), STR_ARG(key_text));
 	return setting->at ? 0 : FAIL_MEMORY;
 }
 
-static int check_witnesses(struct reading *reading)
+/* Checks the list at `path`, if it has a text for each item. */
+static int check_each(struct reading *reading, const char *path, struct text_list *texts,
+		      int (*check)(struct reading *, const struct node *item, struct str *text))
 {
-	const struct node *list = node_at(reading->root, "audit.witnesses");
-	struct text_list *witnesses = &reading->settings->audit.witnesses;
-	size_t i = 0;
+	const struct node *list = node_at(reading->root, path);
+	struct str *text = texts->texts;
 	int r = 0;
 
-	if (!are_whole(list, witnesses))
+	if (!list || list->is_refused || list->kind != NODE_LIST || list->count != texts->count)
 		return 0;
-	for (const struct node *item = list->first; r == 0 && item; item = item->next, i++)
-		r = check_witness(reading, item, &witnesses->texts[i]);
+	for (const struct node *item = list->first; r == 0 && item; item = item->next)
+		r = check(reading, item, text++);
 	return r;
 }
 
@@ -124,10 +108,13 @@ static void derive_rotation(struct reading *reading)
 
 int check_audit(struct reading *reading)
 {
+	struct settings *settings = reading->settings;
 	int r;
 
 	check_origin(reading);
 	derive_rotation(reading);
-	r = check_anchors(reading);
-	return r == 0 ? check_witnesses(reading) : r;
+	r = check_each(reading, "audit.anchors", &settings->audit.anchors, check_anchor);
+	return r == 0 ? check_each(reading, "audit.witnesses", &settings->audit.witnesses,
+				   check_witness)
+		      : r;
 }

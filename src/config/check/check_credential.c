@@ -11,13 +11,6 @@
 #define CREDENTIAL "credential"
 #define OAUTH2	   "credential.oauth2"
 
-static bool is_refused(const struct node *map, const char *path)
-{
-	const struct node *node = node_at(map, path);
-
-	return node && node->is_refused;
-}
-
 static void report_at(struct reading *reading, const struct node *map, const char *path,
 		      const char *mend, const char *what)
 {
@@ -30,7 +23,7 @@ static void check_header(struct reading *reading, const struct settings_credenti
 	bool wants_header = credential->as == SETTINGS_AS_HEADER;
 	bool has_header = node_at(map, CREDENTIAL ".header") != NULL;
 
-	if (is_refused(map, CREDENTIAL ".as"))
+	if (node_is_refused(map, CREDENTIAL ".as"))
 		return;
 	if (wants_header && !has_header)
 		report_at(reading, map, CREDENTIAL ".as",

@@ -62,11 +62,6 @@ static bool is_given(const struct checking *checking, const char *key)
 	return node_key(checking->draft->map, str_from(key)) != NULL;
 }
 
-static const char *type_name(const struct checking *checking)
-{
-	return field_type_name(checking->field->type);
-}
-
 /* "the field amount" or "items", and what is wrong, where its rule `key` stands. */
 static void complain(struct checking *checking, const char *key, const char *mend,
 		     const char *format, ...)
@@ -136,8 +131,8 @@ static void check_rules_of_type(struct checking *checking)
 		if (is_given(checking, rules[i].key) &&
 		    !(rules[i].types & (1U << checking->field->type)))
 			complain(checking, rules[i].key, rules[i].mend,
-				 "has type %s, which does not support %s", type_name(checking),
-				 rules[i].key);
+				 "has type %s, which does not support %s",
+				 field_type_name(checking->field->type), rules[i].key);
 	}
 }
 
@@ -302,14 +297,6 @@ static int try_value(const struct action_field *probe, const struct json_value *
 	return COMMAND_REFUSED;
 }
 
-/* Without the full stop of its sentence. */
-static size_t length_without_stop(const char *detail)
-{
-	size_t len = strlen(detail);
-
-	return len > 0 && detail[len - 1] == '.' ? len - 1 : len;
-}
-
 static const char *mend_of(const struct checking *checking, const struct json_value *value)
 {
 	bool is_text = checking->field->type == FIELD_STRING && value->type != JSON_STRING;
@@ -324,18 +311,16 @@ static int check_value(struct checking *checking, const char *key, const struct 
 	struct action_field probe = probe_of(checking->field, strcmp(key, "enum") == 0);
 	struct place place = at->place;
 	char detail[200] = "";
-	struct arena mem;
-	int r;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = CHECK_MEMORY_MAX};
+	int r = try_value(&probe, value, &mem, detail);
 
-	arena_init(&mem, CHECK_MEMORY_MAX);
-	r = try_value(&probe, value, &mem, detail);
-	arena_fini(&mem);
 	if (r != COMMAND_REFUSED)
 		return r;
 	report_add(checking->reading->report, place, mend_of(checking, value),
 		   "%s of the field %s fails validation (%.*s)",
 		   strcmp(key, "enum") == 0 ? "an enum value" : "the default",
-		   QUOTE(checking->field->name), (int)length_without_stop(detail), detail);
+		   QUOTE(checking->field->name),
+		   (int)strlen(detail) - str_ends_with(str_from(detail), STR(".")), detail);
 	checking->draft->is_wrong = true;
 	return 0;
 }

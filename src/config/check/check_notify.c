@@ -89,7 +89,7 @@ void check_notify(struct reading *reading)
 	bool has_url = check_gives(reading, "notify.url");
 
 	select_events(reading);
-	if (check_is_refused(reading, "notify.format"))
+	if (node_is_refused(reading->root, "notify.format"))
 		return;
 	if (format != SETTINGS_NOTIFY_NTFY && check_gives(reading, "notify.token_file"))
 		refuse(reading, "notify.token_file", "is only for ntfy",

@@ -16,7 +16,7 @@ static void check_required_claims(struct reading *reading)
 		if (!name_is_among(each->claim, "iss /iss aud /aud"))
 			return;
 	}
-	if (!check_is_refused(reading, "accounts.jwt.require"))
+	if (!node_is_refused(reading->root, "accounts.jwt.require"))
 		report_add(reading->report, check_place(reading, "accounts.jwt.require"),
 			   "pin a claim other than iss and aud, such as `require: "
 			   "{/kubernetes.io/namespace: [agents]}`",

@@ -43,7 +43,7 @@ void check_store(struct reading *reading)
 	struct str url = settings->store_url;
 	struct hasher hasher;
 
-	if (check_is_refused(reading, "store") || !url.len || str_equal(url, STR("sqlite")))
+	if (node_is_refused(reading->root, "store") || !url.len || str_equal(url, STR("sqlite")))
 		return;
 	if (!str_starts_with(url, STR("postgresql://")) &&
 	    !str_starts_with(url, STR("postgres://"))) {

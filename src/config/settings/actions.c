@@ -113,8 +113,7 @@ static int read_pointer(struct reading *reading, const struct setting *setting, 
 			     "is `%s`, which is not a JSON pointer", QUOTE(node->text));
 		return 0;
 	}
-	*member = arena_str(&reading->settings->mem, node->text);
-	return member->at ? 0 : fail(FAIL_MEMORY);
+	return read_keep(reading, node->text, member);
 }
 
 /* Does a header of that name stand before the item? Names compare without case. */
@@ -160,14 +159,9 @@ static int read_headers(struct reading *reading, const struct setting *setting,
 	if (!action->headers)
 		return fail(FAIL_MEMORY);
 	for (const struct node *item = node->first; item; item = item->next) {
-		struct str *header = &action->headers[action->header_count];
-
-		if (!is_fine_header(reading, setting, node, item))
-			continue;
-		*header = arena_str(&reading->settings->mem, item->text);
-		if (!header->at)
-			return fail(FAIL_MEMORY);
-		action->header_count++;
+		if (is_fine_header(reading, setting, node, item) &&
+		    read_keep(reading, item->text, &action->headers[action->header_count++]) != 0)
+			return FAIL_MEMORY;
 	}
 	return 0;
 }

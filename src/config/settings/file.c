@@ -122,13 +122,6 @@ static int report_unreadable(struct settings_report *report, const char *file, i
 	return SETTINGS_WRONG;
 }
 
-static int report_too_large(struct settings_report *report, const char *file)
-{
-	report_add(report, (struct place){.source = file}, "keep it within 8 MiB",
-		   "the file is too large");
-	return SETTINGS_WRONG;
-}
-
 int file_read(const char *file, struct buf *text, struct settings_report *report)
 {
 	int fd = open(file, O_RDONLY | O_CLOEXEC);
@@ -205,24 +198,21 @@ static int put_run_upstream(struct arena *tree, struct node *root,
 
 static int put_options(struct arena *tree, struct node *root, const struct settings_override *given)
 {
-	int r;
+	int r = 0;
 
 	if (!given || root->kind != NODE_MAP)
 		return 0;
-	r = put_option(tree, root, "listen", "--listen", given->listen);
-	if (r == 0)
-		r = put_option(tree, root, "admin", "--admin", given->admin);
-	if (r == 0)
-		r = put_option(tree, root, "proxy.listen", "--proxy", given->proxy);
-	if (r == 0)
-		r = put_option(tree, root, "upstreams.default.url", "--upstream", given->upstream);
-	if (r == 0)
-		r = put_option(tree, root, "upstreams.default.profile", "--profile",
-			       given->profile);
-	if (r == 0)
-		r = put_option(tree, root, "data", "--data", given->data);
-	if (r == 0)
-		r = put_option(tree, root, "store", "--store", given->store);
+	const char *const options[][3] = {
+		{"listen", "--listen", given->listen},
+		{"admin", "--admin", given->admin},
+		{"proxy.listen", "--proxy", given->proxy},
+		{"upstreams.default.url", "--upstream", given->upstream},
+		{"upstreams.default.profile", "--profile", given->profile},
+		{"data", "--data", given->data},
+		{"store", "--store", given->store},
+	};
+	for (size_t i = 0; r == 0 && i < sizeof(options) / sizeof(options[0]); i++)
+		r = put_option(tree, root, options[i][0], options[i][1], options[i][2]);
 	for (size_t i = 0; r == 0 && i < given->run_upstream_count; i++)
 		r = put_run_upstream(tree, root, &given->run_upstreams[i]);
 	/* An mcp section makes upstreams optional. */
@@ -257,8 +247,11 @@ static int make_tree(const struct source *source, struct surroundings *surroundi
 	struct node *root;
 	int r;
 
-	if (source->text.len > SETTINGS_FILE_MAX)
-		return report_too_large(report, source->name);
+	if (source->text.len > SETTINGS_FILE_MAX) {
+		report_add(report, (struct place){.source = source->name}, "keep it within 8 MiB",
+			   "the file is too large");
+		return SETTINGS_WRONG;
+	}
 	r = yaml_read(source->text, source->name ? source->name : "the built-in file", tree, report,
 		      &root);
 	if (r != 0)

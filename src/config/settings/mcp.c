@@ -107,22 +107,6 @@ int read_environment(struct reading *reading, const struct setting *setting,
 	return 0;
 }
 
-static const struct settings_upstream *need_upstream(struct reading *reading, struct str name,
-						     struct place place)
-{
-	const struct settings *settings = reading->settings;
-
-	for (size_t i = 0; i < settings->upstream_count; i++) {
-		if (str_equal(settings->upstreams[i].name, name))
-			return &settings->upstreams[i];
-	}
-	if (!node_key(node_at(reading->root, "upstreams"), name))
-		report_add(reading->report, place,
-			   "declare it under upstreams, or use an existing name",
-			   "unknown upstream `%s`", QUOTE(name));
-	return NULL;
-}
-
 static void check_profile(struct reading *reading, const struct settings_mcp_server *server,
 			  struct place place)
 {

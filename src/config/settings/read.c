@@ -194,15 +194,6 @@ static bool read_number(struct reading *reading, const struct setting *setting,
 	return true;
 }
 
-static void read_duration(struct reading *reading, const struct setting *setting, int64_t *member,
-			  const struct node *node)
-{
-	read_number(reading, setting, node, value_duration,
-		    "use the units ms, s, m, h, d or w, such as 30s or 1h30m; write months and "
-		    "years in days",
-		    member);
-}
-
 static void read_size(struct reading *reading, const struct setting *setting, size_t *member,
 		      const struct node *node)
 {
@@ -213,15 +204,6 @@ static void read_size(struct reading *reading, const struct setting *setting, si
 			"or GB (powers of 1000)",
 			&bytes))
 		*member = (size_t)bytes;
-}
-
-static void read_count(struct reading *reading, const struct setting *setting, uint32_t *member,
-		       const struct node *node)
-{
-	int64_t count;
-
-	if (read_number(reading, setting, node, value_count, "use digits only", &count))
-		*member = (uint32_t)count;
 }
 
 /* The processors this process may run on, at least one. */
@@ -239,13 +221,15 @@ static uint32_t count_cores(void)
 	return count > SETTINGS_THREADS_MAX ? SETTINGS_THREADS_MAX : (uint32_t)count;
 }
 
-static void read_threads(struct reading *reading, const struct setting *setting, uint32_t *member,
-			 const struct node *node)
+static void read_count(struct reading *reading, const struct setting *setting, uint32_t *member,
+		       const struct node *node)
 {
-	if (str_equal(node->text, STR("cores")))
+	int64_t count;
+
+	if (setting->kind == KIND_THREADS && str_equal(node->text, STR("cores")))
 		*member = count_cores();
-	else
-		read_count(reading, setting, member, node);
+	else if (read_number(reading, setting, node, value_count, "use digits only", &count))
+		*member = (uint32_t)count;
 }
 
 static void read_bool(struct reading *reading, const struct setting *setting, bool *member,
@@ -305,8 +289,6 @@ static void read_choice(struct reading *reading, const struct setting *setting, 
 static int keep_text(struct reading *reading, const struct setting *setting, struct str *member,
 		     const struct node *node)
 {
-	struct str copy;
-
 	if (node->text.len == 0) {
 		value_report(reading, setting, node->place, "set a value, or remove the setting",
 			     "is empty");
@@ -325,11 +307,7 @@ static int keep_text(struct reading *reading, const struct setting *setting, str
 			return 0;
 		}
 	}
-	copy = arena_str(&reading->settings->mem, node->text);
-	if (!copy.at)
-		return fail(FAIL_MEMORY);
-	*member = copy;
-	return 0;
+	return read_keep(reading, node->text, member);
 }
 
 /* What a reader of values.h said, passed on. */
@@ -381,12 +359,6 @@ static void read_status(struct reading *reading, const struct setting *setting, 
 
 enum { DIGITS_MAX = 4, CODE_LENGTH = 3 };
 
-static bool is_currency(struct str code)
-{
-	return strspn(code.at, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") == CODE_LENGTH &&
-	       money_exponent(code) >= 0;
-}
-
 static int read_currency_digits(struct reading *reading, const struct setting *setting,
 				struct currency_digits *member, const struct node *map)
 {
@@ -403,7 +375,8 @@ static int read_currency_digits(struct reading *reading, const struct setting *s
 			return fail(FAIL_MEMORY);
 		if (key->is_refused || key->value->is_refused)
 			continue;
-		if (!is_currency(code))
+		if (strspn(code.at, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") != CODE_LENGTH ||
+		    money_exponent(code) < 0)
 			value_report(reading, setting, key->place,
 				     "use an upper-case ISO 4217 code, such as IDR",
 				     "contains the unknown currency `%s`", QUOTE(code));
@@ -449,16 +422,17 @@ static int read_scalar(struct reading *reading, const struct setting *setting, v
 	case KIND_HEADER:
 		return read_checked(reading, setting, member, node, value_header);
 	case KIND_DURATION:
-		read_duration(reading, setting, member, node);
+		read_number(reading, setting, node, value_duration,
+			    "use the units ms, s, m, h, d or w, such as 30s or 1h30m; write months "
+			    "and years in days",
+			    member);
 		return 0;
 	case KIND_SIZE:
 		read_size(reading, setting, member, node);
 		return 0;
 	case KIND_COUNT:
-		read_count(reading, setting, member, node);
-		return 0;
 	case KIND_THREADS:
-		read_threads(reading, setting, member, node);
+		read_count(reading, setting, member, node);
 		return 0;
 	case KIND_BOOL:
 		read_bool(reading, setting, member, node);

@@ -71,8 +71,7 @@ int read_route(struct reading *reading, const struct setting *setting, const str
 		      out_route);
 	if (r != 0 || out_route->pattern.len == 0)
 		return r;
-	*out_method = arena_str(&reading->settings->mem, method);
-	return out_method->at ? 0 : fail(FAIL_MEMORY);
+	return read_keep(reading, method, out_method);
 }
 
 int read_routes(struct reading *reading, const struct setting *setting, struct route_list *member,

@@ -17,7 +17,7 @@ enum { MEND_MAX = 256 };
 typedef int text_reader(struct reading *reading, const struct setting *setting, struct str *member,
 			const struct node *node);
 
-static int keep(struct reading *reading, struct str text, struct str *member)
+int read_keep(struct reading *reading, struct str text, struct str *member)
 {
 	struct str copy = arena_str(&reading->settings->mem, text);
 
@@ -45,7 +45,7 @@ static int read_part(struct reading *reading, const struct setting *setting, str
 		return refuse(reading, setting, node, "is not a valid name or JSON pointer",
 			      "use a field name, a route parameter, or a JSON pointer such as "
 			      "/customer/id");
-	return keep(reading, node->text, member);
+	return read_keep(reading, node->text, member);
 }
 
 static int read_member(struct reading *reading, const struct setting *setting, struct str *member,
@@ -54,7 +54,7 @@ static int read_member(struct reading *reading, const struct setting *setting, s
 	if (!value_is_member(node->text) || node->text.at[0] == '/')
 		return refuse(reading, setting, node, "is not a field name",
 			      "use the name of a top-level field, such as reference");
-	return keep(reading, node->text, member);
+	return read_keep(reading, node->text, member);
 }
 
 static int read_path(struct reading *reading, const struct setting *setting, struct str *member,
@@ -63,7 +63,7 @@ static int read_path(struct reading *reading, const struct setting *setting, str
 	if (node->text.len > SETTINGS_TEXT_MAX || !value_is_plain(node->text))
 		return refuse(reading, setting, node, "is not a path",
 			      "use a non-empty path without control characters");
-	return keep(reading, node->text, member);
+	return read_keep(reading, node->text, member);
 }
 
 /* "/data/0", "response/data/0"; "response" is the whole. */
@@ -82,7 +82,7 @@ static int read_answer(struct reading *reading, const struct setting *setting, s
 	    strstr(node->text.at, "[0]"))
 		return refuse(reading, setting, node, "uses a wildcard or an index in brackets",
 			      "use a JSON pointer to one value, such as /errors/0/code");
-	return keep(reading, rest, member);
+	return read_keep(reading, rest, member);
 }
 
 /* NULL: a question may be written like that; else what is wrong, and *out_mend. */
@@ -124,7 +124,18 @@ static int read_question(struct reading *reading, const struct setting *setting,
 		value_report(reading, setting, node->place, mend, "%s", why);
 		return 0;
 	}
-	return keep(reading, node->text, member);
+	return read_keep(reading, node->text, member);
+}
+
+/* False, and reported, if the list is empty or has more than `max` items. */
+static bool check_length(struct reading *reading, const struct setting *setting,
+			 const struct node *list, size_t max, const char *mend)
+{
+	if (list->count && list->count <= max)
+		return true;
+	value_report(reading, setting, list->place, mend,
+		     list->count ? "has too many items" : "is empty");
+	return false;
 }
 
 static int read_texts(struct reading *reading, const struct setting *setting,
@@ -140,9 +151,7 @@ static int read_texts(struct reading *reading, const struct setting *setting,
 	if (!texts)
 		return fail(FAIL_MEMORY);
 	snprintf(mend, sizeof(mend), "list 1 to %zu items, such as %s", max, setting->example);
-	if (list->count == 0 || list->count > max)
-		value_report(reading, setting, list->place, mend,
-			     list->count == 0 ? "is empty" : "has too many items");
+	check_length(reading, setting, list, max, mend);
 	for (const struct node *item = list->first; r == 0 && item; item = item->next) {
 		if (!read_is_item(reading, setting, item))
 			continue;
@@ -300,10 +309,8 @@ static int read_conditions(struct reading *reading, const struct setting *settin
 
 	if (!conditions)
 		return fail(FAIL_MEMORY);
-	if (list->count == 0 || list->count > RULE_CONDITIONS_MAX)
-		value_report(reading, setting, list->place,
-			     "list 1 to 16 conditions, such as [{at: /status, is: failed}]",
-			     list->count == 0 ? "is empty" : "has too many items");
+	check_length(reading, setting, list, RULE_CONDITIONS_MAX,
+		     "list 1 to 16 conditions, such as [{at: /status, is: failed}]");
 	reading->conditions = setting_short_name(setting);
 	for (struct node *item = list->first; r == 0 && item; item = item->next) {
 		if (item->is_refused)
@@ -333,7 +340,7 @@ static int read_word(struct reading *reading, const struct setting *setting, str
 	if (node->text.len > SETTINGS_TEXT_MAX || !value_is_plain(node->text))
 		return refuse(reading, setting, node, "is not a valid name",
 			      "use a non-empty name without control characters");
-	return keep(reading, node->text, member);
+	return read_keep(reading, node->text, member);
 }
 
 static int read_when_item(struct reading *reading, struct node *map, struct when_draft *draft)
@@ -359,11 +366,8 @@ static int read_when_list(struct reading *reading, const struct setting *setting
 					(list->count + 1) * sizeof(*when->conditions));
 	if (!when->conditions)
 		return fail(FAIL_MEMORY);
-	if (list->count == 0 || list->count > RULE_CONDITIONS_MAX)
-		value_report(
-			reading, setting, list->place,
-			"use always, or 1 to 16 conditions such as [{field: amount, over: 100000}]",
-			list->count == 0 ? "is empty" : "has too many items");
+	check_length(reading, setting, list, RULE_CONDITIONS_MAX,
+		     "use always, or 1 to 16 conditions such as [{field: amount, over: 100000}]");
 	for (struct node *item = list->first; r == 0 && item; item = item->next) {
 		if (item->is_refused)
 			continue;
@@ -398,12 +402,9 @@ static int read_caps(struct reading *reading, const struct setting *setting, str
 		arena_alloc(&reading->settings->mem, (list->count + 1) * sizeof(*caps->items));
 	if (!caps->items)
 		return fail(FAIL_MEMORY);
-	if (list->count == 0 || list->count > CAPS_MAX) {
-		value_report(reading, setting, list->place,
-			     "list 1 to 24 caps, such as [{writes: 100, per: hour}]",
-			     list->count == 0 ? "is empty" : "has too many items");
+	if (!check_length(reading, setting, list, CAPS_MAX,
+			  "list 1 to 24 caps, such as [{writes: 100, per: hour}]"))
 		return 0;
-	}
 	for (struct node *item = list->first; r == 0 && item; item = item->next) {
 		size_t errors = reading_errors(reading);
 
@@ -423,7 +424,7 @@ static int read_header_name(struct reading *reading, const struct setting *setti
 
 	if (value_header_name(node->text, &refusal) != 0)
 		return refuse(reading, setting, node, refusal.what, refusal.mend);
-	return keep(reading, node->text, member);
+	return read_keep(reading, node->text, member);
 }
 
 /* A single pointer is a list of one. */

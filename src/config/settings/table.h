@@ -367,6 +367,9 @@ int value_read_of_action(struct reading *reading, const struct setting *setting,
 /* In a list: an item that is one value? Else it has been reported. */
 bool read_is_item(struct reading *reading, const struct setting *setting, const struct node *item);
 
+/* Copies `text` into the settings. 0 or FAIL_MEMORY. */
+[[nodiscard]] int read_keep(struct reading *reading, struct str text, struct str *member);
+
 /* In a list: does the same value stand before the item? */
 bool read_is_repeated(const struct node *list, const struct node *item);
 
@@ -518,9 +521,16 @@ void reading_warn_to(enum warning_audience audience, struct reading *reading, st
 /* Complete settings->warnings of a configuration that has no errors. 0 or FAIL_MEMORY. */
 int collect_warnings(struct reading *reading);
 
-/* Where a general setting stands, or the nearest thing around it; is it given; was it refused? */
+/* Where a general setting stands, or the nearest thing around it; is it given? */
 struct place check_place(const struct reading *reading, const char *path);
 bool check_gives(const struct reading *reading, const char *path);
-bool check_is_refused(const struct reading *reading, const char *path);
+
+/* Reports a name in the template at `path` that is no field that people may be shown. */
+void check_summary_name(struct reading *reading, const struct action_draft *draft, const char *path,
+			struct str name);
+
+/* The upstream of that name. NULL: there is none, and that has been reported. */
+const struct settings_upstream *need_upstream(struct reading *reading, struct str name,
+					      struct place place);
 
 #endif

@@ -468,6 +468,13 @@ bool yaml_is_null(const struct node *node)
 	       yaml_keyword(node->text, false) == JSON_NULL;
 }
 
+bool node_is_refused(const struct node *map, const char *path)
+{
+	const struct node *node = node_at(map, path);
+
+	return node && node->is_refused;
+}
+
 int node_trim_lines(struct node *node, bool joins_lines, struct arena *mem)
 {
 	struct str text = node->text;

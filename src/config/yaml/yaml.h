@@ -88,6 +88,9 @@ struct node *node_key(const struct node *map, struct str name);
 /* The value under a path ("tls.key"), or NULL. */
 struct node *node_at(const struct node *map, const char *path);
 
+/* Has the value there been reported as wrong? Then its member holds the default. */
+bool node_is_refused(const struct node *map, const char *path);
+
 /*
  * JSON_TRUE, JSON_FALSE or JSON_NULL if `text` spells one, in any letter case; otherwise
  * JSON_STRING. `with_yes_no` adds YAML 1.1's yes, no, on, off, y and n.
