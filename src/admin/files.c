@@ -31,17 +31,6 @@ static int path_of(char out[PATH_MAX], const char *directory, const char *name, 
 	return FAIL_CONFIG;
 }
 
-static bool is_token(struct str text)
-{
-	if (text.len != TOKEN_TEXT)
-		return false;
-	for (int i = 0; i < TOKEN_TEXT; i++) {
-		if (hex_digit(text.at[i]) < 0)
-			return false;
-	}
-	return true;
-}
-
 static int read_token(int fd, const char *path, char out_token[TOKEN_TEXT + 1], char *why,
 		      size_t why_size)
 {
@@ -57,7 +46,7 @@ static int read_token(int fd, const char *path, char out_token[TOKEN_TEXT + 1], 
 	len = read(fd, text, sizeof(text));
 	if (len > 0 && (size_t)len < sizeof(text))
 		token = text_file_secret(str_of(text, (size_t)len));
-	if (!is_token(token)) {
+	if (token.len != TOKEN_TEXT || str_span(token, "0123456789abcdefABCDEF") != token.len) {
 		snprintf(why, why_size,
 			 "%s does not contain an admin token; delete it to generate a new one",
 			 path);

@@ -113,13 +113,6 @@ static void shared_session_begin(struct api_call *call, const struct caller *cal
 		api_problem(call, PROBLEM_OVERLOADED, NULL);
 }
 
-static void shared_session_end(struct api_call *call, const struct session *session,
-			       store_done done)
-{
-	if (!peers_sign_out(call->admin->gate, &session->digest, command_of(call, done)))
-		api_problem(call, PROBLEM_OVERLOADED, NULL);
-}
-
 struct session *api_session_of(const struct admin *admin, struct exchange *exchange)
 {
 	struct session *session;
@@ -208,19 +201,16 @@ static bool is_secure(const struct api_call *call)
 	       call->exchange->is_tls;
 }
 
-static void answer(struct api_call *call, const struct session *session, const char *cookie)
+/* Answers with what call->json has, and sets the cookie. NULL deletes it. */
+static void answer_with_cookie(struct api_call *call, int status, const char *cookie)
 {
 	[[gnu::cleanup(buf_fini)]] struct buf line = {.max = COOKIE_LINE_MAX};
 
-	write_session(&call->json, session);
-	if (cookie) {
-		buf_append_str(&line, STR("Set-Cookie: "));
-		session_cookie_write(&line, COOKIE_NAME(call->admin), cookie, is_secure(call));
-		buf_append_str(&line, STR("\r\n"));
-	}
-	if (line.is_spoiled)
-		call->answer.is_spoiled = true;
-	api_json_end_with(call, cookie ? 201 : 200, buf_str(&line));
+	buf_append_str(&line, STR("Set-Cookie: "));
+	session_cookie_write(&line, COOKIE_NAME(call->admin), cookie, is_secure(call));
+	buf_append_str(&line, STR("\r\n"));
+	call->answer.is_spoiled |= line.is_spoiled;
+	api_json_end_with(call, status, buf_str(&line));
 }
 
 /* -- endpoints --------------------------------------------------------------------- */
@@ -255,7 +245,8 @@ static void answer_sign_in(struct api_call *call, int r, const struct session *s
 	case 0:
 		tell_of(call, &session->caller,
 			has_link ? "with a link for one use" : "with a key or the admin token");
-		answer(call, session, cookie);
+		write_session(&call->json, session);
+		answer_with_cookie(call, 201, cookie);
 		break;
 	case SESSION_NONE:
 		api_refuse_caller(call, STR("a link that signs nobody in"),
@@ -337,23 +328,20 @@ void api_show_session(struct api_call *call)
 {
 	struct session *session = api_session_of(call->admin, call->exchange);
 
-	if (session)
-		answer(call, session, NULL);
-	else
+	if (session) {
+		write_session(&call->json, session);
+		api_json_end(call, 200);
+	} else {
 		api_problem(call, PROBLEM_NOT_FOUND,
 			    "Requests with a bearer token have no session.");
+	}
 }
 
 static void answer_sign_out(struct api_call *call)
 {
-	[[gnu::cleanup(buf_fini)]] struct buf line = {.max = COOKIE_LINE_MAX};
-
-	buf_append_str(&line, STR("Set-Cookie: "));
-	session_cookie_write(&line, COOKIE_NAME(call->admin), NULL, is_secure(call));
-	buf_append_str(&line, STR("\r\n"));
 	json_open_object(&call->json);
 	json_close_object(&call->json);
-	api_json_end_with(call, 200, buf_str(&line));
+	answer_with_cookie(call, 200, NULL);
 }
 
 static void session_deleted(struct store_command *command)
@@ -367,7 +355,9 @@ void api_sign_out(struct api_call *call)
 	struct session *session = api_session_of(call->admin, call->exchange);
 
 	if (session && call->admin->gate->peers) {
-		shared_session_end(call, session, session_deleted);
+		if (!peers_sign_out(call->admin->gate, &session->digest,
+				    command_of(call, session_deleted)))
+			api_problem(call, PROBLEM_OVERLOADED, NULL);
 		return;
 	}
 	if (session)

@@ -6,36 +6,24 @@
 #include "gate/caller/account.h"
 #include "gate/project/task_headers.h"
 
-#include <stdio.h>
-#include <time.h>
-
 static const char no_memory[] = "The request is too long.";
-
-/* False: it is there and is no text. */
-static bool read_text(const struct json_value *body, const char *name, struct str *out)
-{
-	const struct json_value *value = json_member(body, str_from(name));
-
-	*out = value && value->type == JSON_STRING ? value->string : STR("");
-	return !value || value->type == JSON_STRING;
-}
 
 static bool is_name(struct str text)
 {
 	return text.len <= KEY_NAME_MAX && (text.len == 0 || value_is_plain(text));
 }
 
-static const char *read_names(const struct json_value *body, struct key_record *record)
+static const char *check_names(const struct key_record *record)
 {
-	if (!read_text(body, "account", &record->account) || !is_name(record->account))
+	if (!is_name(record->account))
 		return "\"account\" must be a string of at most 200 bytes without control "
 		       "characters.";
 	if (!account_is_a_callers(record->account))
 		return "Account names that start with inbox/ are reserved for inbound webhooks.";
-	if (!read_text(body, "agent", &record->agent) || !is_name(record->agent))
+	if (!is_name(record->agent))
 		return "\"agent\" must be a string of at most 200 bytes without control "
 		       "characters.";
-	if (!read_text(body, "label", &record->label) || !is_name(record->label))
+	if (!is_name(record->label))
 		return "\"label\" must be a string of at most 200 bytes without control "
 		       "characters.";
 	return NULL;
@@ -44,10 +32,8 @@ static const char *read_names(const struct json_value *body, struct key_record *
 static const char *read_role(const struct json_value *body, struct key_record *record)
 {
 	const struct json_value *all = json_member(body, STR("all_accounts"));
-	struct str role;
+	struct str role = json_member_str(body, "role");
 
-	if (!read_text(body, "role", &role))
-		role = STR("?");
 	record->role = ROLE_AGENT;
 	if (role.len && !role_from(role, &record->role))
 		return "\"role\" must be agent, approver, operator or auditor.";
@@ -93,8 +79,6 @@ static const char *read_task(const struct json_value *body, struct arena *mem,
 {
 	const char *fault;
 
-	if (!read_text(body, "task", &record->task))
-		return "\"task\" must be a string.";
 	if (!json_member(body, STR("task")))
 		return NULL;
 	if (record->role != ROLE_AGENT)
@@ -106,30 +90,14 @@ static const char *read_task(const struct json_value *body, struct arena *mem,
 	return fault ? fault : no_memory;
 }
 
-/* "2027-01-31T00:00:00Z" as Unix time. False: it is no instant. */
-static bool read_instant(struct str text, struct arena *mem, int64_t *out_ms)
-{
-	struct tm parts = {0};
-	struct str instant;
-
-	if (timestamp_read(text, mem, &instant) != 0 ||
-	    sscanf(instant.at, "%d-%d-%dT%d:%d:%d", &parts.tm_year, &parts.tm_mon, &parts.tm_mday,
-		   &parts.tm_hour, &parts.tm_min, &parts.tm_sec) != 6)
-		return false;
-	parts.tm_year -= 1900;
-	parts.tm_mon -= 1;
-	*out_ms = (int64_t)timegm(&parts) * 1000;
-	return true;
-}
-
 static const char *read_expiry(const struct json_value *body, int64_t now_ms, struct arena *mem,
 			       struct key_record *record)
 {
-	struct str in, at;
+	struct str in = json_member_str(body, "expires_in"),
+		   at = json_member_str(body, "expires_at");
 	int64_t ms;
 
-	if (!read_text(body, "expires_in", &in) || !read_text(body, "expires_at", &at) ||
-	    (in.len && at.len))
+	if (in.len && at.len)
 		return "Give either \"expires_in\" (a string such as \"30d\") or \"expires_at\" "
 		       "(such as \"2030-01-31T00:00:00Z\"), not both.";
 	if (in.len) {
@@ -139,22 +107,13 @@ static const char *read_expiry(const struct json_value *body, int64_t now_ms, st
 		record->expires_ms = ms >= SETTINGS_FOREVER_MS ? 0 : time_add(now_ms, ms);
 	}
 	if (at.len) {
-		if (!read_instant(at, mem, &record->expires_ms))
+		if (timestamp_read(at, mem, &at) != 0)
 			return "\"expires_at\" must be a time such as \"2030-01-31T00:00:00Z\".";
+		record->expires_ms =
+			timestamp_ms(arena_printf(mem, "%.19sZ", at.at)); /* in whole seconds */
 		if (record->expires_ms <= now_ms)
 			return "\"expires_at\" is in the past.";
 	}
-	return NULL;
-}
-
-/* A maker of one account makes keys of that account; said or not. */
-static const char *keep_to_maker(const struct caller *maker, struct key_record *record)
-{
-	if (maker->has_all_accounts)
-		return NULL;
-	if (record->has_all_accounts || !caller_may_see(maker, record->account))
-		return "Your credential is limited to one account and cannot create keys for "
-		       "others.";
 	return NULL;
 }
 
@@ -162,14 +121,17 @@ const char *key_wish_read(const struct json_value *body, const struct caller *ma
 			  struct arena *mem, struct key_record *out_record, bool *out_is_beyond)
 {
 	struct key_record record = {
+		.account = json_member_str(body, "account"),
+		.agent = json_member_str(body, "agent"),
+		.label = json_member_str(body, "label"),
+		.task = json_member_str(body, "task"),
 		.created_ms = now_ms,
 		.created_by = maker->credential,
 		.revoked_by = STR(""),
 		.revoked_why = STR(""),
 	};
-	const char *wrong = read_names(body, &record);
+	const char *wrong = check_names(&record);
 
-	*out_is_beyond = false;
 	if (!record.account.len && !maker->has_all_accounts)
 		record.account = maker->account;
 	if (!wrong)
@@ -180,10 +142,12 @@ const char *key_wish_read(const struct json_value *body, const struct caller *ma
 		wrong = read_task(body, mem, &record);
 	if (!wrong)
 		wrong = read_expiry(body, now_ms, mem, &record);
-	if (!wrong) {
-		wrong = keep_to_maker(maker, &record);
-		*out_is_beyond = wrong != NULL;
-	}
+	/* A maker of one account makes keys of that account; said or not. */
+	*out_is_beyond = !wrong && !maker->has_all_accounts &&
+			 (record.has_all_accounts || !caller_may_see(maker, record.account));
+	if (*out_is_beyond)
+		return "Your credential is limited to one account and cannot create keys for "
+		       "others.";
 	if (!wrong)
 		*out_record = record;
 	return wrong;

@@ -6,6 +6,7 @@
  */
 #include "admin/api/api.h"
 
+#include "admin/api/decision.h"
 #include "base/err.h"
 #include "gate/caller/caller.h"
 #include "gate/message/query.h"
@@ -20,17 +21,6 @@ enum { NAME_SHOWN_MAX = 64 }; /* bytes of a name that is not known */
 
 /* -- which endpoint ---------------------------------------------------------------- */
 
-/* Percent escapes undone. False: they are broken, or nothing is left. */
-static bool take_parameter(struct str segment, struct arena *mem, struct str *out)
-{
-	return query_unescape(segment, false, mem, out) && out->len != 0;
-}
-
-static bool is_parameter(struct str segment)
-{
-	return segment.len && segment.at[0] == '{';
-}
-
 static bool path_matches(struct str pattern, struct str path, struct arena *mem,
 			 struct str parameters[API_PARAMETERS_MAX])
 {
@@ -38,15 +28,14 @@ static bool path_matches(struct str pattern, struct str path, struct arena *mem,
 	size_t taken = 0;
 
 	while (str_split(&pattern, '/', &wanted)) {
-		if (!str_split(&path, '/', &segment))
+		bool is_parameter = str_starts_with(wanted, STR("{"));
+
+		require(!is_parameter || taken < API_PARAMETERS_MAX);
+		if (!str_split(&path, '/', &segment) ||
+		    (!is_parameter && !str_equal(wanted, segment)))
 			return false;
-		if (!is_parameter(wanted)) {
-			if (!str_equal(wanted, segment))
-				return false;
-			continue;
-		}
-		require(taken < API_PARAMETERS_MAX);
-		if (!take_parameter(segment, mem, &parameters[taken++]))
+		if (is_parameter && (!query_unescape(segment, false, mem, &parameters[taken]) ||
+				     !parameters[taken++].len))
 			return false;
 	}
 	return !str_split(&path, '/', &segment);
@@ -422,9 +411,11 @@ static void begin(struct api_call *call)
 	else if (!call->endpoint)
 		refuse_method(call, method);
 	else if (has_power(call))
-		exchange_collect(call->exchange, call->endpoint->handler == api_resolve
-							 ? API_RESOLVE_BODY_MAX
-							 : API_BODY_MAX);
+		exchange_collect(call->exchange,
+				 call->endpoint->handler == api_decide &&
+						 call->endpoint->kind == DECISION_RESOLVE
+					 ? API_RESOLVE_BODY_MAX
+					 : API_BODY_MAX);
 }
 
 void admin_api(struct admin *admin, struct exchange *exchange)

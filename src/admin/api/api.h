@@ -48,6 +48,7 @@ struct api_endpoint {
 	const struct api_member *members;
 	bool may_lack_body; /* api_call.body is then NULL; otherwise that gets 400 */
 	void (*handler)(struct api_call *call);
+	int kind; /* for a handler of several rows: an enum decision_kind or store_kind */
 	const char *summary; /* what it is for, one line */
 };
 
@@ -225,9 +226,7 @@ void api_list_operations(struct api_call *call);
 void api_show_operation(struct api_call *call);
 void api_show_response(struct api_call *call);
 void api_search_responses(struct api_call *call);
-void api_cancel(struct api_call *call);
-void api_resolve(struct api_call *call);
-void api_add_reference(struct api_call *call);
+void api_decide(struct api_call *call);
 void api_resolve_many(struct api_call *call);
 void api_count_operations(struct api_call *call);
 void api_probe(struct api_call *call);
@@ -235,21 +234,16 @@ void api_default_search(struct api_call *call);
 void api_search_upstream(struct api_call *call);
 void api_permit_repeat(struct api_call *call);
 void api_erase_operation(struct api_call *call);
-void api_release(struct api_call *call);
-void api_send(struct api_call *call);
-void api_dismiss(struct api_call *call);
 
 void api_list_locks(struct api_call *call);
 
 void api_list_runs(struct api_call *call);
 
-void api_list_budgets(struct api_call *call);
-void api_list_caps(struct api_call *call);
+void api_list_limits(struct api_call *call);
 
 void api_list_approvals(struct api_call *call);
 void api_show_approval(struct api_call *call);
-void api_approve(struct api_call *call);
-void api_deny(struct api_call *call);
+void api_answer_approval(struct api_call *call);
 
 void api_list_keys(struct api_call *call);
 void api_create_key(struct api_call *call);

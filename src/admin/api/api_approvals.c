@@ -71,16 +71,6 @@ static void listed(struct store_command *command)
 	api_json_end(call, 200);
 }
 
-static bool read_cursor(struct str value, struct store_command *command)
-{
-	size_t part = 0;
-	bool is_one = query_cursor(value, approval_cursor_prefixes, APPROVAL_CURSOR_PARTS, command,
-				   &part);
-
-	command->list.is_past = part == 1;
-	return is_one;
-}
-
 static const char *read_parameter(void *state, struct str name, struct str value)
 {
 	struct store_command *command = state;
@@ -97,8 +87,12 @@ static const char *read_parameter(void *state, struct str name, struct str value
 	} else if (str_equal(name, STR("limit"))) {
 		return query_limit(value, &command->page.limit);
 	} else if (str_equal(name, STR("cursor"))) {
-		if (!read_cursor(value, command))
+		size_t part = 0;
+
+		if (!query_cursor(value, approval_cursor_prefixes, APPROVAL_CURSOR_PARTS, command,
+				  &part))
 			return "cursor must be the `next` value of an earlier page.";
+		command->list.is_past = part == 1;
 	} else if (!str_equal(name, STR("from")) && !str_equal(name, STR("to"))) {
 		return "The filters are state, account, from, to, limit and cursor.";
 	}
@@ -418,27 +412,17 @@ static const char *read_answer(const struct api_call *call, struct answering *an
 	return NULL;
 }
 
-static void answer(struct api_call *call, bool is_approval)
+void api_answer_approval(struct api_call *call)
 {
 	struct answering *answering = api_state_new(call, sizeof(*answering));
 	const char *wrong;
 
 	if (!answering)
 		return;
-	answering->is_approval = is_approval;
+	answering->is_approval = call->endpoint->kind == STORE_APPROVE;
 	wrong = read_answer(call, answering);
 	if (wrong)
 		api_problem(call, PROBLEM_BODY_MALFORMED, wrong);
 	else
 		api_find_operation(call, &call->id, considered);
-}
-
-void api_approve(struct api_call *call)
-{
-	answer(call, true);
-}
-
-void api_deny(struct api_call *call)
-{
-	answer(call, false);
 }

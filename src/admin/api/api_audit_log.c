@@ -38,19 +38,6 @@ struct looking {
 
 /* -- which ------------------------------------------------------------------------- */
 
-static bool has_event(const struct audit_record *entry, struct str event)
-{
-	const struct json_value *events = json_member(entry->value, STR("events"));
-
-	if (audit_record_has(entry, "event", event))
-		return true;
-	for (size_t i = 0; events && events->type == JSON_ARRAY && i < events->array.count; i++) {
-		if (str_equal(json_str_at(events->array.items[i], STR("")), event))
-			return true;
-	}
-	return false;
-}
-
 /* Both in UTC and in one spelling; as texts they are in the order of time without their Z. */
 static bool is_in_time(const struct looking *looking, const char *time)
 {
@@ -76,7 +63,7 @@ static bool is_wanted(const struct looking *looking, const struct audit_record *
 	       audit_record_has(entry, "reference", looking->reference) &&
 	       audit_record_has(entry, "account", looking->account) &&
 	       audit_record_has(entry, "agent answerer", looking->agent) &&
-	       has_event(entry, looking->event);
+	       audit_record_has(entry, "event events", looking->event);
 }
 
 /* -- how --------------------------------------------------------------------------- */

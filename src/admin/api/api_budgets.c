@@ -162,12 +162,12 @@ static const char *read_parameter(void *state, struct str name, struct str value
 		       : "cursor must be the `next` value of an earlier page.";
 }
 
-static void list(struct api_call *call, enum store_kind kind)
+void api_list_limits(struct api_call *call)
 {
 	const char *wrong;
 
 	call->command = (struct store_command){
-		.kind = kind,
+		.kind = (enum store_kind)call->endpoint->kind,
 		.page.limit = STORE_LIST_MAX,
 		.page.filter_account = api_scope(call),
 	};
@@ -177,14 +177,4 @@ static void list(struct api_call *call, enum store_kind kind)
 		api_problem(call, PROBLEM_QUERY_MALFORMED, wrong);
 	else
 		api_ask(call, listed);
-}
-
-void api_list_budgets(struct api_call *call)
-{
-	list(call, STORE_BUDGETS);
-}
-
-void api_list_caps(struct api_call *call)
-{
-	list(call, STORE_CAPS);
 }

@@ -407,14 +407,15 @@ static void considered(struct store_command *command)
 		carry_out(call);
 }
 
-static void decide(struct api_call *call, enum decision_kind kind)
+void api_decide(struct api_call *call)
 {
 	struct deciding *deciding = api_state_new(call, sizeof(*deciding));
 	const char *wrong;
 
 	if (!deciding)
 		return;
-	wrong = decision_read(kind, call->body, &deciding->decision);
+	wrong = decision_read((enum decision_kind)call->endpoint->kind, call->body,
+			      &deciding->decision);
 	if (!wrong)
 		wrong = decision_read_checks(call->body, &deciding->decision);
 	if (wrong)
@@ -423,34 +424,4 @@ static void decide(struct api_call *call, enum decision_kind kind)
 		exchange_abort(call->exchange);
 	else
 		api_find_operation(call, &call->id, considered);
-}
-
-void api_cancel(struct api_call *call)
-{
-	decide(call, DECISION_CANCEL);
-}
-
-void api_send(struct api_call *call)
-{
-	decide(call, DECISION_SEND);
-}
-
-void api_dismiss(struct api_call *call)
-{
-	decide(call, DECISION_DISMISS);
-}
-
-void api_resolve(struct api_call *call)
-{
-	decide(call, DECISION_RESOLVE);
-}
-
-void api_add_reference(struct api_call *call)
-{
-	decide(call, DECISION_REFERENCE);
-}
-
-void api_release(struct api_call *call)
-{
-	decide(call, DECISION_RELEASE);
 }

@@ -145,13 +145,14 @@ static void found_out(struct store_command *command)
 		    "The store did not confirm the change to the secret; try again.");
 }
 
-static void find_out(struct api_call *call)
+/* True if the store cannot say whether it has the change, and is now asked what it holds. */
+static bool finds_out(struct api_call *call)
 {
-	call->command = (struct store_command){
-		.kind = STORE_KEPT,
-		.kept.kind = DOCUMENT_SECRET,
-	};
+	if (call->command.result != FAIL_UNCERTAIN || call->admin->gate->peers)
+		return false;
+	call->command = (struct store_command){.kind = STORE_KEPT, .kept.kind = DOCUMENT_SECRET};
 	api_ask(call, found_out);
+	return true;
 }
 
 static void log_changed(const struct api_call *call, const char *event)
@@ -190,29 +191,23 @@ static void kept(struct store_command *command)
 	struct secret_change *change = call->state;
 	int r = 0;
 
-	if (command->result == FAIL_UNCERTAIN && owns_cache(call)) {
-		find_out(call);
+	if (finds_out(call))
 		return;
-	}
-	if (command->result == 0) {
-		if (owns_cache(call))
-			r = secrets_put(call->admin->gate->secrets, change->name, change->value,
-					command->keep.document.updated_ms);
-		wipe_request(call);
-		if (r == 0) {
-			log_changed(call, "secret-set");
-			background_wake(call->admin->gate); /* a write may be waiting for it */
-			answer_changed(call, "set", command->keep.document.updated_ms);
-		} else {
-			api_problem(call, PROBLEM_OVERLOADED, NULL);
-		}
-		return;
-	}
+	if (command->result == 0 && owns_cache(call))
+		r = secrets_put(call->admin->gate->secrets, change->name, change->value,
+				command->keep.document.updated_ms);
 	wipe_request(call);
-	if (command->result == STORE_FULL)
+	if (r != 0) {
+		api_problem(call, PROBLEM_OVERLOADED, NULL);
+	} else if (command->result == 0) {
+		log_changed(call, "secret-set");
+		background_wake(call->admin->gate); /* a write may be waiting for it */
+		answer_changed(call, "set", command->keep.document.updated_ms);
+	} else if (command->result == STORE_FULL) {
 		api_problem(call, PROBLEM_OVERLOADED, "The maximum number of secrets is reached.");
-	else if (!api_failed(call, NULL))
+	} else if (!api_failed(call, NULL)) {
 		api_problem(call, PROBLEM_STORE_UNAVAILABLE, NULL);
+	}
 }
 
 static void dropped(struct store_command *command)
@@ -220,11 +215,7 @@ static void dropped(struct store_command *command)
 	struct api_call *call = api_call_of(command);
 	struct secret_change *change = call->state;
 
-	if (command->result == FAIL_UNCERTAIN && owns_cache(call)) {
-		find_out(call);
-		return;
-	}
-	if (api_failed(call, "There is no secret of that name."))
+	if (finds_out(call) || api_failed(call, "There is no secret of that name."))
 		return;
 	if (owns_cache(call))
 		secrets_drop(call->admin->gate->secrets, change->name);

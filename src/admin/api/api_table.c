@@ -6,6 +6,7 @@
  * /api/endpoints` lists this table, and a test walks it from outside.
  */
 #include "admin/api/api.h"
+#include "admin/api/decision.h"
 
 #define OPERATION "/api/operations/{operation}"
 #define APPROVAL  "/api/approvals/{operation}"
@@ -200,7 +201,8 @@ static const struct api_endpoint endpoints[] = {
 		.path = OPERATION "/cancel",
 		.power = POWER_OPERATE,
 		.members = cancel,
-		.handler = api_cancel,
+		.handler = api_decide,
+		.kind = DECISION_CANCEL,
 		.summary = "cancel an unsent operation",
 	},
 	{
@@ -208,7 +210,8 @@ static const struct api_endpoint endpoints[] = {
 		.path = OPERATION "/send",
 		.power = POWER_OPERATE,
 		.members = decision,
-		.handler = api_send,
+		.handler = api_decide,
+		.kind = DECISION_SEND,
 		.summary = "send a background write that has left its queue",
 	},
 	{
@@ -216,7 +219,8 @@ static const struct api_endpoint endpoints[] = {
 		.path = OPERATION "/dismiss",
 		.power = POWER_OPERATE,
 		.members = decision,
-		.handler = api_dismiss,
+		.handler = api_decide,
+		.kind = DECISION_DISMISS,
 		.summary = "take a write that ended unmade off the list for operators",
 	},
 	{
@@ -224,7 +228,8 @@ static const struct api_endpoint endpoints[] = {
 		.path = OPERATION "/resolve",
 		.power = POWER_OPERATE,
 		.members = resolve,
-		.handler = api_resolve,
+		.handler = api_decide,
+		.kind = DECISION_RESOLVE,
 		.summary = "record the outcome of an unknown operation",
 	},
 	{
@@ -232,7 +237,8 @@ static const struct api_endpoint endpoints[] = {
 		.path = OPERATION "/reference",
 		.power = POWER_OPERATE,
 		.members = reference,
-		.handler = api_add_reference,
+		.handler = api_decide,
+		.kind = DECISION_REFERENCE,
 		.summary = "add the missing upstream reference to a completed operation",
 	},
 	{
@@ -283,7 +289,8 @@ static const struct api_endpoint endpoints[] = {
 		.path = OPERATION "/release",
 		.power = POWER_OPERATE,
 		.members = decision,
-		.handler = api_release,
+		.handler = api_decide,
+		.kind = DECISION_RELEASE,
 		.summary = "force-release an operation's lock",
 	},
 	{
@@ -304,14 +311,16 @@ static const struct api_endpoint endpoints[] = {
 		.method = "GET",
 		.path = "/api/budgets",
 		.power = POWER_LOOK,
-		.handler = api_list_budgets,
+		.handler = api_list_limits,
+		.kind = STORE_BUDGETS,
 		.summary = "list open budgets, newest first",
 	},
 	{
 		.method = "GET",
 		.path = "/api/caps",
 		.power = POWER_LOOK,
-		.handler = api_list_caps,
+		.handler = api_list_limits,
+		.kind = STORE_CAPS,
 		.summary = "list what is used of each cap in its current period",
 	},
 	{
@@ -333,7 +342,8 @@ static const struct api_endpoint endpoints[] = {
 		.path = APPROVAL "/approve",
 		.power = POWER_DECIDE,
 		.members = answer,
-		.handler = api_approve,
+		.handler = api_answer_approval,
+		.kind = STORE_APPROVE,
 		.summary = "approve a request",
 	},
 	{
@@ -341,7 +351,8 @@ static const struct api_endpoint endpoints[] = {
 		.path = APPROVAL "/deny",
 		.power = POWER_DECIDE,
 		.members = answer,
-		.handler = api_deny,
+		.handler = api_answer_approval,
+		.kind = STORE_DENY,
 		.summary = "deny a request",
 	},
 	{

@@ -90,29 +90,19 @@ static void tell(struct listener *listener, struct str text)
 
 static void tell_all(struct listeners *listeners, struct str text)
 {
-	struct list *link, *after;
-
-	list_for_each (link, after, &listeners->open)
-		tell(list_entry(link, struct listener, link), text);
+	list_for_each_entry (struct listener, listener, &listeners->open, link)
+		tell(listener, text);
 	listeners->beat_ms = listeners->admin->gate->control.loop.now_ms;
 }
 
 static void end_those_who_must(struct listeners *listeners)
 {
 	bool is_stopping = atomic_load(&listeners->admin->gate->is_draining);
-	struct list *link, *after;
 
-	list_for_each (link, after, &listeners->open) {
-		struct listener *listener = list_entry(link, struct listener, link);
-
+	list_for_each_entry (struct listener, listener, &listeners->open, link) {
 		if (!listener->exchange->is_ended && (is_stopping || !may_listen(listener)))
 			exchange_end(listener->exchange);
 	}
-}
-
-static bool has_asked(const struct store_stats *was, const struct store_stats *is)
-{
-	return was->open[STATE_AWAITING_APPROVAL] != is->open[STATE_AWAITING_APPROVAL];
 }
 
 /* The log's verification has begun, or ended. */
@@ -135,7 +125,7 @@ static void ring(struct listeners *listeners)
 	if (has_verified(listeners))
 		tell_all(listeners, STR("data: {\"kind\":\"audit\",\"id\":null}\n\n"));
 	gate_store_stats(listeners->admin->gate, &is);
-	if (has_asked(&listeners->was, &is))
+	if (listeners->was.open[STATE_AWAITING_APPROVAL] != is.open[STATE_AWAITING_APPROVAL])
 		tell_all(listeners, STR("data: {\"kind\":\"approval\",\"id\":null}\n\n"));
 	blocking = listeners->admin->gate->needing_operator; /* also changes as time passes */
 	if (listeners->was.changes != is.changes || listeners->blocking != blocking)

@@ -46,13 +46,18 @@ static bool is_known(const struct exchange *exchange, const char *etag)
 	return false;
 }
 
-static void answer_file(struct api_call *call, const struct embedded_file *file)
+static void answer_file(struct api_call *call, struct str name)
 {
-	const struct str text = str_from(file->text);
+	const struct embedded_file *file = find(name);
+	const struct str text = str_from(file ? file->text : NULL);
 	char etag[ETAG_SIZE];
 	[[gnu::cleanup(buf_fini)]] struct buf headers = {.max = FILE_HEADERS_MAX};
 	bool is_cached;
 
+	if (!file) {
+		api_problem(call, PROBLEM_NOT_FOUND, NULL);
+		return;
+	}
 	snprintf(etag, sizeof(etag), "\"%016" PRIx64 "\"", (uint64_t)hash_to_int(text));
 	is_cached = is_known(call->exchange, etag);
 	buf_printf(&headers,
@@ -71,26 +76,15 @@ static void answer_file(struct api_call *call, const struct embedded_file *file)
 
 void api_console_page(struct api_call *call)
 {
-	const struct embedded_file *file = find(STR("index.html"));
-
-	require(file);
-	answer_file(call, file);
+	answer_file(call, STR("index.html"));
 }
 
 void api_console_file(struct api_call *call)
 {
-	const struct embedded_file *file = find(call->parameters[0]);
-
-	if (file)
-		answer_file(call, file);
-	else
-		api_problem(call, PROBLEM_NOT_FOUND, NULL);
+	answer_file(call, call->parameters[0]);
 }
 
 void api_description(struct api_call *call)
 {
-	const struct embedded_file *file = find(STR("openapi.json"));
-
-	require(file);
-	answer_file(call, file);
+	answer_file(call, STR("openapi.json"));
 }

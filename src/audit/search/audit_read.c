@@ -353,8 +353,14 @@ bool audit_record_has(const struct audit_record *record, const char *names, stru
 	struct str rest = str_from(names), name;
 	bool has = !wanted.len;
 
-	while (!has && str_split(&rest, ' ', &name))
-		has = str_equal(wanted, json_str_at(json_member(record->value, name), STR("")));
+	while (!has && str_split(&rest, ' ', &name)) {
+		const struct json_value *value = json_member(record->value, name);
+
+		has = str_equal(wanted, json_str_at(value, STR("")));
+		for (size_t i = 0; value && value->type == JSON_ARRAY && i < value->array.count;
+		     i++)
+			has |= str_equal(wanted, json_str_at(value->array.items[i], STR("")));
+	}
 	return has;
 }
 

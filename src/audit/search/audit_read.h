@@ -27,7 +27,7 @@ struct audit_record {
 /* When it happened: a note is written later. */
 int64_t audit_record_time(const struct audit_record *record);
 
-/* For a filter: whether `wanted` is empty, or the value of one of these space-separated members. */
+/* For a filter: whether `wanted` is empty, or is or is in one of these space-separated members. */
 bool audit_record_has(const struct audit_record *record, const char *names, struct str wanted);
 
 struct audit_reading {

@@ -13,6 +13,7 @@
 #include "cli/audit/audit_here.h"
 #include "cli/command.h"
 #include "cli/local_gateway.h"
+#include "cli/view/op_view.h"
 #include "core/command/timestamp.h"
 #include "core/path_mask.h"
 
@@ -93,26 +94,14 @@ static bool has_told(const struct told *told, struct str event)
 	return false;
 }
 
-static void note_event(struct told *told, struct str event)
+static void note_events(struct told *told, const struct json_value *events)
 {
-	if (told->count == EVENTS_MAX || event.len >= EVENT_TEXT_MAX || has_told(told, event))
-		return;
-	memcpy(told->names[told->count], event.at, event.len);
-	told->names[told->count++][event.len] = '\0';
-}
+	for (size_t i = 0; i < op_count(events) && told->count < EVENTS_MAX; i++) {
+		struct str event = json_str_at(events->array.items[i], STR(""));
 
-static bool has_event(struct told *told, const struct json_value *value, struct str event)
-{
-	const struct json_value *events = json_member(value, STR("events"));
-	bool has = false;
-
-	for (size_t i = 0; events && events->type == JSON_ARRAY && i < events->array.count; i++) {
-		if (events->array.items[i]->type != JSON_STRING)
-			continue;
-		note_event(told, events->array.items[i]->string);
-		has |= str_equal(events->array.items[i]->string, event);
+		if (event.len && event.len < EVENT_TEXT_MAX && !has_told(told, event))
+			memcpy(told->names[told->count++], event.at, event.len);
 	}
-	return has;
 }
 
 /* Both in UTC; as texts they are in the order of time once the Z is gone. */
@@ -129,9 +118,9 @@ static bool is_in_time(const struct show *show, const char *time)
 
 static bool is_wanted(struct show *show, const struct audit_record *record, const char *time)
 {
-	if (show->event.len && !has_event(&show->told, record->value, show->event))
-		return false;
-	return is_in_time(show, time) &&
+	if (show->event.len)
+		note_events(&show->told, op_member(record->value, "events"));
+	return is_in_time(show, time) && audit_record_has(record, "events", show->event) &&
 	       audit_record_has(record, "operation", str_from(show->op)) &&
 	       audit_record_has(record, "token request_token", show->token) &&
 	       audit_record_has(record, "run subject", show->run) &&
