@@ -20,7 +20,7 @@ void admin_show(const struct command_call *call, struct admin_client *client, ad
 static int call_once(const struct command_call *call, const char *method, char *id,
 		     struct str target, struct str body, admin_print *print)
 {
-	struct admin_client client;
+	[[gnu::cleanup(admin_client_close)]] struct admin_client client = {};
 	int r = admin_client_open(&client, call);
 
 	if (r == EXIT_DONE && id) {
@@ -31,7 +31,6 @@ static int call_once(const struct command_call *call, const char *method, char *
 		r = admin_ask(&client, method, target, body);
 	if (r == EXIT_DONE)
 		admin_show(call, &client, print);
-	admin_client_close(&client);
 	return r;
 }
 
@@ -39,12 +38,6 @@ int admin_call(const struct command_call *call, const char *method, struct str t
 	       struct str body, admin_print *print)
 {
 	return call_once(call, method, NULL, target, body, print);
-}
-
-int admin_call_take_body(const struct command_call *call, struct str target, struct buf *body,
-			 admin_print *print)
-{
-	return admin_call_operation(call, NULL, target, body, print);
 }
 
 int admin_call_operation(const struct command_call *call, const char *operation, struct str verb,
@@ -61,8 +54,8 @@ int admin_call_operation(const struct command_call *call, const char *operation,
 	return r;
 }
 
-int admin_decide(const struct command_call *call, const char *verb, const char *why,
-		 const char *flag, admin_print *print)
+static int post_why(const struct command_call *call, const char *operation, struct str verb,
+		    const char *why, const char *flag, admin_print *print)
 {
 	struct json_writer json;
 	struct buf body;
@@ -73,7 +66,19 @@ int admin_decide(const struct command_call *call, const char *verb, const char *
 	if (flag)
 		json_put_boolean(&json, flag, true);
 	json_close_object(&json);
-	return admin_call_operation(call, call->operands[0], str_from(verb), &body, print);
+	return admin_call_operation(call, operation, verb, &body, print);
+}
+
+int admin_decide(const struct command_call *call, const char *verb, const char *why,
+		 const char *flag, admin_print *print)
+{
+	return post_why(call, call->operands[0], str_from(verb), why, flag, print);
+}
+
+int admin_call_why(const struct command_call *call, struct str target, const char *why,
+		   admin_print *print)
+{
+	return post_why(call, NULL, target, why, NULL, print);
 }
 
 int admin_visit_recent(struct admin_client *client, const char *filter, admin_visit *visit,

@@ -20,17 +20,20 @@ void admin_show(const struct command_call *call, struct admin_client *client, ad
 int admin_call(const struct command_call *call, const char *method, struct str target,
 	       struct str body, admin_print *print);
 
-/* POST a body that has been written, and let go of it. */
-int admin_call_take_body(const struct command_call *call, struct str target, struct buf *body,
-			 admin_print *print);
-
-/* The same, to /api/operations/ID/`verb` for the typed ID or short ID `operation`. */
+/*
+ * POST a body that has been written, and let go of it. It goes to /api/operations/ID/`verb` for the
+ * typed ID or short ID `operation`. If that is NULL, `verb` is the whole target.
+ */
 int admin_call_operation(const struct command_call *call, const char *operation, struct str verb,
 			 struct buf *body, admin_print *print);
 
 /* The same for the first operand. The body has `why` and a true `flag`, unless they are NULL. */
 int admin_decide(const struct command_call *call, const char *verb, const char *why,
 		 const char *flag, admin_print *print);
+
+/* POST to `target` a body that has only `why`, or nothing if that is NULL. */
+int admin_call_why(const struct command_call *call, struct str target, const char *why,
+		   admin_print *print);
 
 typedef void admin_visit(const struct json_value *operation, void *state);
 

@@ -229,14 +229,13 @@ static int read_place(struct admin_client *client, const char *data, bool is_nam
 /* The data directory, and a certificate to trust, from a configuration file. */
 static int read_settings(struct admin_client *client, const char *file, struct str *out_data)
 {
-	struct data_place place;
+	[[gnu::cleanup(data_place_fini)]] struct data_place place = {};
 	int r = data_place_find(file, NULL, &place);
 
 	if (r == EXIT_DONE) {
 		*out_data = arena_str(&client->mem, place.settings->data);
 		client->ca_file = arena_str(&client->mem, place.settings->admin_tls.certificate);
 	}
-	data_place_fini(&place);
 	return r == EXIT_DONE && out_data->at && client->ca_file.at ? EXIT_DONE : EXIT_USAGE;
 }
 
@@ -314,8 +313,7 @@ int admin_client_open(struct admin_client *client, const struct command_call *ca
 
 void admin_client_close(struct admin_client *client)
 {
-	if (client->easy)
-		curl_easy_cleanup(client->easy);
+	curl_easy_cleanup(client->easy);
 	buf_fini(&client->text);
 	arena_fini(&client->mem);
 }

@@ -38,7 +38,7 @@ static int print_link(const char *data, const char *config)
 static int run(const struct command_call *call)
 {
 	const char *config = call->options[OPTION_CONFIG], *data = call->options[OPTION_DATA];
-	struct data_place place;
+	[[gnu::cleanup(data_place_fini)]] struct data_place place = {};
 	int status;
 
 	if (!config && !data)
@@ -46,10 +46,7 @@ static int run(const struct command_call *call)
 	if (!config)
 		return print_link(data, NULL);
 	status = data_place_find(config, data, &place);
-	if (status == EXIT_DONE)
-		status = print_link(place.data, config);
-	data_place_fini(&place);
-	return status;
+	return status == EXIT_DONE ? print_link(place.data, config) : status;
 }
 
 const struct command command_console = {

@@ -70,8 +70,7 @@ static void write_wish(const struct command_call *call, struct buf *body)
 {
 	struct json_writer json;
 
-	json_writer_init(&json, body);
-	json_open_object(&json);
+	json_begin_object(&json, body, BODY_MAX);
 	write_text(&json, "account", call->options[CREATE_ACCOUNT]);
 	write_text(&json, "agent", call->options[CREATE_AGENT]);
 	write_text(&json, "role", call->options[CREATE_ROLE]);
@@ -103,9 +102,8 @@ static int run_create(const struct command_call *call)
 		return command_misused(
 			call->command,
 			"unknown role \"%s\": use agent, approver, operator or auditor", role);
-	buf_init(&body, BODY_MAX);
 	write_wish(call, &body);
-	return admin_call_take_body(call, STR("/api/keys"), &body, print_created);
+	return admin_call_operation(call, NULL, STR("/api/keys"), &body, print_created);
 }
 
 static const struct command command_create = {
@@ -187,7 +185,7 @@ static void print_json_page(struct admin_client *client, bool is_first, bool is_
 static int run_list(const struct command_call *call)
 {
 	char target[TARGET_MAX] = "/api/keys";
-	struct admin_client client;
+	[[gnu::cleanup(admin_client_close)]] struct admin_client client = {};
 	int r = admin_client_open(&client, call);
 	const struct arena lasting = client.mem; /* each page gets its own */
 
@@ -205,7 +203,6 @@ static int run_list(const struct command_call *call)
 		arena_fini(&client.mem);
 	}
 	client.mem = lasting;
-	admin_client_close(&client);
 	return r;
 }
 
@@ -248,16 +245,11 @@ static void print_revoked(const struct command_call *call, struct admin_client *
 
 static int run_revoke(const struct command_call *call)
 {
-	struct json_writer json;
 	[[gnu::cleanup(buf_fini)]] struct buf target = {.max = TARGET_MAX};
-	struct buf body;
 
 	if (!write_target(call, "/revoke", &target))
 		return EXIT_USAGE;
-	json_begin_object(&json, &body, BODY_MAX);
-	write_text(&json, "why", call->options[REVOKE_WHY]);
-	json_close_object(&json);
-	return admin_call_take_body(call, buf_str(&target), &body, print_revoked);
+	return admin_call_why(call, buf_str(&target), call->options[REVOKE_WHY], print_revoked);
 }
 
 static const struct command command_revoke = {

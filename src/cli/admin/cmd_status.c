@@ -435,7 +435,7 @@ static int write_report(struct admin_client *client, struct str problem, struct 
 
 static int run(const struct command_call *call)
 {
-	struct admin_client client;
+	[[gnu::cleanup(admin_client_close)]] struct admin_client client = {};
 	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = REPORT_MAX};
 	[[gnu::cleanup(buf_fini)]] struct buf document = {.max = REPORT_MAX};
 	struct json_writer json;
@@ -457,7 +457,6 @@ static int run(const struct command_call *call)
 		r = admin_print_document(&document);
 	else if (r == EXIT_DONE)
 		printf("%.*s", STR_ARG(buf_str(&text)));
-	admin_client_close(&client);
 	return problem.len ? EXIT_NOT_SO : r;
 }
 

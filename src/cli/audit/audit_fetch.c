@@ -27,7 +27,7 @@ int audit_find_place(const char *config, const char *data, struct data_place *ou
 	static const struct command command = {
 		.name = "audit", .options = options, .option_count = ADMIN_OPTION_COUNT};
 	struct command_call call = {&command};
-	struct admin_client client;
+	[[gnu::cleanup(admin_client_close)]] struct admin_client client = {};
 	int status = data_place_find(config, data, out);
 
 	if (status != EXIT_DONE || !belongs_to_runs(out->data))
@@ -37,8 +37,6 @@ int audit_find_place(const char *config, const char *data, struct data_place *ou
 	else
 		call.options[OPTION_DATA] = out->data;
 	status = admin_client_open(&client, &call);
-	if (status == EXIT_DONE)
-		status = admin_ask(&client, "GET", STR("/api/audit/status"), STR(""));
-	admin_client_close(&client);
-	return status;
+	return status == EXIT_DONE ? admin_ask(&client, "GET", STR("/api/audit/status"), STR(""))
+				   : status;
 }

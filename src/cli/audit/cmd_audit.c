@@ -355,7 +355,7 @@ static int verify_all(const struct command_call *call, struct verify_order *orde
 	const char *named = call->operand_count ? call->operands[0] : NULL;
 	bool is_json = call->options[VERIFY_JSON] != NULL;
 	char path[VERIFY_PATH_MAX];
-	struct data_place place;
+	[[gnu::cleanup(data_place_fini)]] struct data_place place = {};
 	int status, state_status = EXIT_DONE;
 
 	if (call->options[VERIFY_PROOF])
@@ -376,7 +376,6 @@ static int verify_all(const struct command_call *call, struct verify_order *orde
 		if (state)
 			state_status = compare_state(&place, is_json);
 	}
-	data_place_fini(&place);
 	return status == EXIT_DONE ? state_status : status;
 }
 

@@ -38,23 +38,15 @@ static int run_where(const struct command_call *call, int first_option,
 		     int (*there)(const struct command_call *call))
 {
 	const char *const *where = &call->options[first_option];
-	struct data_place place;
+	[[gnu::cleanup(data_place_fini)]] struct data_place place = {};
 	int status;
 
 	if (where[WHERE_ADMIN] || where[WHERE_KEY_FILE])
 		return there(call);
 	status = data_place_find(where[WHERE_CONFIG], where[WHERE_DATA], &place);
-	if (status == EXIT_DONE)
-		status = store_rests(place.data) ? here(call, &place) : there(call);
-	data_place_fini(&place);
-	return status;
-}
-
-static void end_body(struct json_writer *json, const char *why)
-{
-	if (why)
-		json_pair(json, "why", str_from(why));
-	json_close_object(json);
+	if (status != EXIT_DONE)
+		return status;
+	return store_rests(place.data) ? here(call, &place) : there(call);
 }
 
 /* -- ending one ---------------------------------------------------------------------- */
@@ -84,12 +76,8 @@ static void print_begun(const struct command_call *call, struct admin_client *cl
 
 static int rotate_there(const struct command_call *call)
 {
-	struct json_writer json;
-	struct buf body;
-
-	json_begin_object(&json, &body, EPOCH_BODY_MAX);
-	end_body(&json, call->options[ROTATE_WHY]);
-	return admin_call_take_body(call, STR("/api/audit/rotate"), &body, print_begun);
+	return admin_call_why(call, STR("/api/audit/rotate"), call->options[ROTATE_WHY],
+			      print_begun);
 }
 
 static int run_rotate(const struct command_call *call)
@@ -142,8 +130,10 @@ static int erase_there(const struct command_call *call)
 	json_begin_object(&json, &body, EPOCH_BODY_MAX);
 	json_put_integer(&json, "epoch", (int64_t)epoch);
 	json_put_boolean(&json, "prune", call->options[ERASE_PRUNE] != NULL);
-	end_body(&json, call->options[ERASE_WHY]);
-	return admin_call_take_body(call, STR("/api/audit/erase"), &body, print_erased);
+	if (call->options[ERASE_WHY])
+		json_put_c_text(&json, "why", call->options[ERASE_WHY]);
+	json_close_object(&json);
+	return admin_call_operation(call, NULL, STR("/api/audit/erase"), &body, print_erased);
 }
 
 static int run_erase(const struct command_call *call)

@@ -190,7 +190,7 @@ static bool read_since(const char *path, struct buf *bytes, struct checkpoint *o
 static int find_in(struct proving *proving, const struct command_call *call,
 		   const struct checkpoint *since)
 {
-	struct data_place place;
+	[[gnu::cleanup(data_place_fini)]] struct data_place place = {};
 	int status =
 		audit_find_place(call->options[PROVE_CONFIG], call->options[PROVE_DATA], &place);
 
@@ -202,7 +202,6 @@ static int find_in(struct proving *proving, const struct command_call *call,
 	if (status == EXIT_DONE)
 		status = find_and_prove(proving, since);
 	vault_close(proving->vault);
-	data_place_fini(&place);
 	return status;
 }
 

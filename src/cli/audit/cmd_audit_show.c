@@ -323,7 +323,7 @@ static int read_all(struct show *show, const char *data, struct vault *vault)
 static int run(struct show *show, const char *config, const char *data)
 {
 	struct vault *vault = NULL;
-	struct data_place place;
+	[[gnu::cleanup(data_place_fini)]] struct data_place place = {};
 	int status = audit_find_place(config, data, &place);
 
 	if (status == EXIT_DONE)
@@ -333,7 +333,6 @@ static int run(struct show *show, const char *config, const char *data)
 	if (status == EXIT_DONE)
 		status = read_all(show, place.data, vault);
 	vault_close(vault);
-	data_place_fini(&place);
 	return status;
 }
 

@@ -161,7 +161,7 @@ static int copy(const struct command_call *call, struct archive *archive, const 
 	int lock = file_owner_open(directory, "lock", O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
 	int r = FAIL_IO;
 	struct store_owner *owner = NULL;
-	struct admin_client client;
+	[[gnu::cleanup(admin_client_close)]] struct admin_client client = {};
 
 	if (lock < 0)
 		return reason_put(&archive->why, "cannot open the lock file: %s", strerror(errno));
@@ -170,10 +170,8 @@ static int copy(const struct command_call *call, struct archive *archive, const 
 		if (r != FAIL_CONFIG) /* a read-only or full disk can still be copied */
 			r = copy_stopped(archive, directory);
 		store_owner_release(owner);
-	} else {
-		if (admin_client_open(&client, call) == EXIT_DONE)
-			r = copy_running(archive, directory, &client);
-		admin_client_close(&client);
+	} else if (admin_client_open(&client, call) == EXIT_DONE) {
+		r = copy_running(archive, directory, &client);
 	}
 	close(lock);
 	return r;
@@ -227,22 +225,20 @@ static int run(const struct command_call *call)
 {
 	char why[COMMAND_MESSAGE_MAX] = "no backup was written";
 	struct archive archive = {.path = call->operands[0], .why = {why, sizeof(why)}};
-	struct data_place place;
+	[[gnu::cleanup(data_place_fini)]] struct data_place place = {};
 	int status =
 		data_place_find(call->options[OPTION_CONFIG], call->options[OPTION_DATA], &place);
 
-	if (status == EXIT_DONE) {
-		remove_on_signal(archive.temporary);
-		status = back_up(call, &place, &archive) == 0 ? EXIT_DONE : EXIT_NOT_SO;
-		archive_close(&archive);
-		partial_file = NULL;
-		if (status == EXIT_DONE)
-			report(call, &place, &archive);
-		else
-			command_message("%s", why);
-	}
-	data_place_fini(&place);
-	return status;
+	if (status != EXIT_DONE)
+		return status;
+	remove_on_signal(archive.temporary);
+	status = back_up(call, &place, &archive);
+	archive_close(&archive);
+	partial_file = NULL;
+	if (status != 0)
+		return command_failed("%s", why);
+	report(call, &place, &archive);
+	return EXIT_DONE;
 }
 
 const struct command command_backup = {

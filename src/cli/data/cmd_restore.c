@@ -28,7 +28,7 @@ enum {
 	OPTION_ADMIN,
 	OPTION_KEY_FILE
 };
-enum { BODY_MAX = 16 * 1024, OPEN_DIRECTORIES = 16 };
+enum { OPEN_DIRECTORIES = 16 };
 
 static const struct command_option options[] = {
 	{"--acknowledge", NULL, "accept the gap since the backup and resume writes"},
@@ -225,8 +225,6 @@ static void print_response(const struct command_call *call, struct admin_client 
 static int acknowledge(const struct command_call *call, const struct data_place *place)
 {
 	const char *why = call->options[OPTION_WHY];
-	struct json_writer json;
-	struct buf body;
 
 	if (!call->options[OPTION_ADMIN] && !call->options[OPTION_KEY_FILE] &&
 	    !cluster_owns_directory(place->data) && store_rests(place->data)) {
@@ -237,17 +235,13 @@ static int acknowledge(const struct command_call *call, const struct data_place 
 			print_acknowledged(call, was_held);
 		return status;
 	}
-	json_begin_object(&json, &body, BODY_MAX);
-	if (why)
-		json_pair(&json, "why", str_from(why));
-	json_close_object(&json);
-	return admin_call_take_body(call, STR("/api/restore/acknowledge"), &body, print_response);
+	return admin_call_why(call, STR("/api/restore/acknowledge"), why, print_response);
 }
 
 static int run(const struct command_call *call)
 {
 	const char *const *given = call->options;
-	struct data_place place;
+	[[gnu::cleanup(data_place_fini)]] struct data_place place = {};
 	int status;
 
 	if (call->operand_count + !!given[OPTION_ACKNOWLEDGE] + !!given[OPTION_IN_PLACE] != 1)
@@ -263,11 +257,9 @@ static int run(const struct command_call *call)
 		return command_misused(call->command,
 				       "name the gateway's data directory with --data or --config");
 	status = data_place_find(given[OPTION_CONFIG], given[OPTION_DATA], &place);
-	if (status == EXIT_DONE)
-		status = given[OPTION_ACKNOWLEDGE] ? acknowledge(call, &place)
-						   : restore(call, &place);
-	data_place_fini(&place);
-	return status;
+	if (status != EXIT_DONE)
+		return status;
+	return given[OPTION_ACKNOWLEDGE] ? acknowledge(call, &place) : restore(call, &place);
 }
 
 const struct command command_restore = {

@@ -61,13 +61,12 @@ static int migrate(const struct command_call *call, const struct data_place *pla
 static int run_migrate(const struct command_call *call)
 {
 	struct log *log = log_new(&env_machine, STDERR_FILENO, LOG_WARNING);
-	struct data_place place;
+	[[gnu::cleanup(data_place_fini)]] struct data_place place = {};
 	int status =
 		data_place_find(call->options[OPTION_CONFIG], call->options[OPTION_DATA], &place);
 
 	if (status == EXIT_DONE)
 		status = migrate(call, &place, log);
-	data_place_fini(&place);
 	log_free(log);
 	return status;
 }

@@ -34,7 +34,7 @@ static const struct command_option rewrap_options[] = {
 static int with_place(const struct command_call *call,
 		      int (*act)(const struct command_call *call, const struct data_place *place))
 {
-	struct data_place place;
+	[[gnu::cleanup(data_place_fini)]] struct data_place place = {};
 	int status =
 		data_place_find(call->options[WHERE_CONFIG], call->options[WHERE_DATA], &place);
 	const char *url = NULL;
@@ -43,10 +43,7 @@ static int with_place(const struct command_call *call,
 		status = data_place_database(&place, &url);
 	if (url)
 		place.master.remote = cluster_vault(url);
-	if (status == EXIT_DONE)
-		status = act(call, &place);
-	data_place_fini(&place);
-	return status;
+	return status == EXIT_DONE ? act(call, &place) : status;
 }
 
 /* -- show -------------------------------------------------------------------------- */

@@ -104,7 +104,7 @@ static void print_pending(const char *data)
 	/* The options of `status` are only those that select a gateway, and --data is the first. */
 	const struct command_call call = {.command = &command_status, .options = {data}};
 	bool was_stopped = store_rests(data);
-	struct admin_client client;
+	[[gnu::cleanup(admin_client_close)]] struct admin_client client = {};
 
 	if (was_stopped && !may_have_pending(data))
 		return;
@@ -117,7 +117,6 @@ static void print_pending(const char *data)
 	} else {
 		puts("  Its pending calls could not be listed.");
 	}
-	admin_client_close(&client);
 }
 
 void uninstall_remains_print(const struct uninstall_remains *remains)

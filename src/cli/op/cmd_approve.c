@@ -63,27 +63,20 @@ static int show(struct admin_client *client, FILE *to)
 	return EXIT_DONE;
 }
 
-/* Does it still wait for an answer? Else that is said. */
-static int check_waiting(struct admin_client *client)
+/* Does it still wait for an answer, and is it what the caller means, where they say so? */
+static int check_waiting(struct admin_client *client, const char *wanted)
 {
-	const struct json_value *operation = op_member(client->json, "operation");
-	struct str state = op_member_text(operation, "state", &client->mem);
+	struct str state = json_str_at(client->json, STR("/operation/state"));
+	struct str found = json_member_str(client->json, "fingerprint");
 
-	if (str_equal(state, STR("awaiting_approval")))
-		return EXIT_DONE;
-	return command_failed("the approval request is no longer pending: the operation is %.*s",
-			      STR_ARG(state));
-}
-
-/* What was shown is what the caller means, where they say so. */
-static int check_fingerprint(struct admin_client *client, const char *wanted)
-{
-	struct str found = op_member_text(client->json, "fingerprint", &client->mem);
-
-	if (!wanted || str_equal(found, str_from(wanted)))
-		return EXIT_DONE;
-	return command_failed("the approval request has fingerprint %.*s, not %s", STR_ARG(found),
-			      wanted);
+	if (!str_equal(state, STR("awaiting_approval")))
+		return command_failed(
+			"the approval request is no longer pending: the operation is %.*s",
+			STR_ARG(state));
+	if (wanted && !str_equal(found, str_from(wanted)))
+		return command_failed("the approval request has fingerprint %.*s, not %s",
+				      STR_ARG(found), wanted);
+	return EXIT_DONE;
 }
 
 /* The one word, typed by somebody. */
@@ -201,9 +194,7 @@ static int approve(const struct command_call *call, struct admin_client *client,
 	if (r == EXIT_DONE && !is_sure)
 		r = show(client, admin_wants_json(call) ? stderr : stdout);
 	if (r == EXIT_DONE)
-		r = check_waiting(client);
-	if (r == EXIT_DONE)
-		r = check_fingerprint(client, call->options[APPROVE_FINGERPRINT]);
+		r = check_waiting(client, call->options[APPROVE_FINGERPRINT]);
 	if (r == EXIT_DONE && !is_sure)
 		r = ask_person();
 	if (r == EXIT_DONE)
@@ -243,7 +234,7 @@ static int approve_each(const struct command_call *call, struct admin_client *cl
 static int run_approve(const struct command_call *call)
 {
 	char id[OPERATION_ID_TEXT + 1] = "";
-	struct admin_client client;
+	[[gnu::cleanup(admin_client_close)]] struct admin_client client = {};
 	int r = check_approve(call);
 
 	if (r != EXIT_DONE)
@@ -255,7 +246,6 @@ static int run_approve(const struct command_call *call)
 		r = admin_expand_id(&client, id);
 	if (r == EXIT_DONE)
 		r = id[0] ? approve(call, &client, id) : approve_each(call, &client);
-	admin_client_close(&client);
 	return r == STOPPED ? EXIT_NOT_SO : r;
 }
 
@@ -277,23 +267,10 @@ const struct command command_approve = {
 
 /* -- deny -------------------------------------------------------------------------- */
 
-static int deny(const struct command_call *call, struct admin_client *client, const char *id)
-{
-	int r = ask_about(client, id);
-
-	if (r == EXIT_DONE)
-		r = check_waiting(client);
-	if (r == EXIT_DONE)
-		r = check_fingerprint(client, call->options[DENY_FINGERPRINT]);
-	if (r == EXIT_DONE)
-		r = answer(call, client, id, "deny", call->options[DENY_WHY]);
-	return r;
-}
-
 static int run_deny(const struct command_call *call)
 {
 	char id[OPERATION_ID_TEXT + 1];
-	struct admin_client client;
+	[[gnu::cleanup(admin_client_close)]] struct admin_client client = {};
 	int r;
 
 	if (!call->options[DENY_WHY])
@@ -305,9 +282,10 @@ static int run_deny(const struct command_call *call)
 	if (r == EXIT_DONE)
 		r = admin_expand_id(&client, id);
 	if (r == EXIT_DONE)
-		r = deny(call, &client, id);
-	admin_client_close(&client);
-	return r;
+		r = ask_about(&client, id);
+	if (r == EXIT_DONE)
+		r = check_waiting(&client, call->options[DENY_FINGERPRINT]);
+	return r == EXIT_DONE ? answer(call, &client, id, "deny", call->options[DENY_WHY]) : r;
 }
 
 const struct command command_deny = {

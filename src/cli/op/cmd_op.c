@@ -117,11 +117,14 @@ static void write_target(const char *path, const char *const *names, const char 
 	}
 }
 
+/* Its last two parameters are the limit and the cursor. */
 static int ask_for_list(const struct command_call *call, const char *path, const char *const *names,
 			const char *const *values, size_t count, admin_print *print)
 {
 	[[gnu::cleanup(buf_fini)]] struct buf target = {.max = TARGET_MAX};
 
+	if (check_limit(call, values[count - 2]) != EXIT_DONE)
+		return EXIT_USAGE;
 	write_target(path, names, values, count, &target);
 	return target.is_spoiled ? command_misused(call->command, "these options are too long")
 				 : admin_call(call, "GET", buf_str(&target), STR(""), print);
@@ -257,7 +260,7 @@ static int run_list(const struct command_call *call)
 		"needs_operator", "held",  "refused", "repeats", "with_refusals"};
 	char since[COMMAND_TIME_SIZE], until[COMMAND_TIME_SIZE];
 	const char *values[LIST_FILTERS];
-	struct admin_client client;
+	[[gnu::cleanup(admin_client_close)]] struct admin_client client = {};
 	int r = check_state(call);
 
 	if (r == EXIT_DONE)
@@ -276,7 +279,6 @@ static int run_list(const struct command_call *call)
 		r = ask_until_found(&client, names, values);
 	if (r == EXIT_DONE)
 		admin_show(call, &client, print_list);
-	admin_client_close(&client);
 	return r;
 }
 
@@ -344,7 +346,7 @@ static int run_show(const struct command_call *call)
 	bool is_id = !text[0] || strncasecmp(text, "op_", strlen("op_")) == 0;
 	bool wants_response = call->options[SHOW_RESPONSE] != NULL;
 	char id[OPERATION_ID_TEXT + 1] = "", target[128];
-	struct admin_client client;
+	[[gnu::cleanup(admin_client_close)]] struct admin_client client = {};
 	int r;
 
 	if (is_id && !command_read_operation(call, text, id))
@@ -358,7 +360,6 @@ static int run_show(const struct command_call *call)
 		r = admin_ask(&client, "GET", str_from(target), STR(""));
 	if (r == EXIT_DONE)
 		admin_show(call, &client, wants_response ? print_response : admin_print_operation);
-	admin_client_close(&client);
 	return r;
 }
 
@@ -538,10 +539,7 @@ static int run_locks(const struct command_call *call)
 		call->options[LOCKS_LIMIT],
 		call->options[LOCKS_CURSOR],
 	};
-	int r = check_limit(call, call->options[LOCKS_LIMIT]);
 
-	if (r != EXIT_DONE)
-		return r;
 	return ask_for_list(call, "/api/locks", names, values, sizeof(names) / sizeof(names[0]),
 			    print_locks);
 }
@@ -558,8 +556,6 @@ static const struct command command_locks = {
 };
 
 /* -- runs -------------------------------------------------------------------------- */
-
-enum { RUNS_LIMIT, RUNS_CURSOR };
 
 static const struct command_option runs_options[] = {
 	{"--limit", "N", "list at most N runs (default and maximum 200)"},
@@ -597,13 +593,9 @@ static void print_runs(const struct command_call *call, struct admin_client *cli
 static int run_runs(const struct command_call *call)
 {
 	static const char *const names[] = {"limit", "cursor"};
-	const char *const values[] = {call->options[RUNS_LIMIT], call->options[RUNS_CURSOR]};
-	int r = check_limit(call, call->options[RUNS_LIMIT]);
 
-	if (r != EXIT_DONE)
-		return r;
-	return ask_for_list(call, "/api/runs", names, values, sizeof(names) / sizeof(names[0]),
-			    print_runs);
+	return ask_for_list(call, "/api/runs", names, call->options,
+			    sizeof(names) / sizeof(names[0]), print_runs);
 }
 
 static const struct command command_runs = {

@@ -89,7 +89,7 @@ static int write_body(const struct command_call *call, struct buf *out)
 static int ask(const struct command_call *call, char id[OPERATION_ID_TEXT + 1], struct str body)
 {
 	char target[TARGET_MAX];
-	struct admin_client client;
+	[[gnu::cleanup(admin_client_close)]] struct admin_client client = {};
 	int r = admin_client_open(&client, call);
 
 	if (r == EXIT_DONE)
@@ -103,7 +103,6 @@ static int ask(const struct command_call *call, char id[OPERATION_ID_TEXT + 1], 
 	    (op_is_true(client.json, "completed") ? !op_is(client.json, "verdict", "found")
 						  : op_is(client.json, "verdict", "skipped")))
 		r = EXIT_NOT_SO;
-	admin_client_close(&client);
 	return r;
 }
 
