@@ -126,14 +126,12 @@ static int no_such_option(const struct command *command, const char *word)
 
 	snprintf(name, sizeof(name), "%.*s", (int)strcspn(word, "="), word);
 	if (command->removed_options &&
-	    name_is_exactly_among(str_from(name), command->removed_options)) {
-		if (command->replacement)
-			command_message("%s was removed; use counterfoil %s (" UPGRADE_GUIDE ")",
-					name, command->replacement);
-		else
-			command_message("%s was removed; see " UPGRADE_GUIDE, name);
-		return EXIT_USAGE;
-	}
+	    name_is_exactly_among(str_from(name), command->removed_options))
+		return command->replacement
+			       ? command_rejected(
+					 "%s was removed; use counterfoil %s (" UPGRADE_GUIDE ")",
+					 name, command->replacement)
+			       : command_rejected("%s was removed; see " UPGRADE_GUIDE, name);
 	suggest_begin(&suggestion, name);
 	for (size_t i = 0; i < command->option_count; i++)
 		suggest_offer(&suggestion, command->options[i].name);
@@ -536,8 +534,7 @@ int command_rejected(const char *format, ...)
 
 int command_needs_config(const char *subject)
 {
-	command_message("%s needs --config; write a file with counterfoil init", subject);
-	return EXIT_USAGE;
+	return command_rejected("%s needs --config; write a file with counterfoil init", subject);
 }
 
 bool command_confirm(const char *question)

@@ -273,15 +273,6 @@ static int write_full_caps(struct admin_client *client, struct buf *text, struct
 /* Appends the lines of one item of a list. */
 typedef void write_item(const struct json_value *item, struct arena *mem, struct buf *text);
 
-static void write_pause(const struct json_value *pause, struct arena *mem, struct buf *text)
-{
-	op_append_fact(
-		text, "Paused",
-		op_fill(pause,
-			"some or all writes to {upstream}, since {since} (health check {health})",
-			mem));
-}
-
 static void write_refused_reload(const struct json_value *reload, struct arena *mem,
 				 struct buf *text)
 {
@@ -317,34 +308,6 @@ static void write_action(const struct json_value *item, struct arena *mem, struc
 		       arena_join(mem, fact, "", op_fill(item, ". Correct it in {file}.", mem)));
 }
 
-static void write_server(const struct json_value *item, struct arena *mem, struct buf *text)
-{
-	op_append_fact(text, "Unchecked",
-		       op_fill(item,
-			       "the actions of {server} were not compared with its tools. Run "
-			       "status while its host is open.",
-			       mem));
-}
-
-static void write_run_only(const struct json_value *item, struct arena *mem, struct buf *text)
-{
-	op_append_fact(
-		text, "Warning",
-		op_fill(item,
-			"{server} is protected only under `counterfoil run`, and none is active.",
-			mem));
-}
-
-static void write_bypassed(const struct json_value *item, struct arena *mem, struct buf *text)
-{
-	op_append_fact(text, "Warning",
-		       op_fill(item,
-			       "the {profile} profile saw no request during {server}/{tool}, so it "
-			       "does not protect that tool. Check its host, and that the server "
-			       "obeys HTTPS_PROXY.",
-			       mem));
-}
-
 static void write_file(const struct json_value *item, struct arena *mem, struct buf *text)
 {
 	const char *next = op_is(item, "loaded_by", "reload")
@@ -357,16 +320,48 @@ static void write_file(const struct json_value *item, struct arena *mem, struct 
 				    STR_ARG(json_member_str(item, "file")), next));
 }
 
-/* Shows the list `member` of the client's last response, unless it is empty. */
-static void write_list(struct admin_client *client, const char *member, write_item *write,
-		       struct buf *text, struct json_writer *json)
-{
-	const struct json_value *items = op_member(client->json, member);
+/* An item is shown by `write`, or else as a `title` and a sentence that op_fill() completes. */
+struct item_list {
+	const char *member;
+	write_item *write;
+	const char *title, *sentence;
+};
 
-	for (size_t i = 0; i < op_count(items); i++)
-		write(items->array.items[i], &client->mem, text);
+static const struct item_list pauses = {
+	"paused", NULL, "Paused",
+	"some or all writes to {upstream}, since {since} (health check {health})"};
+
+static const struct item_list warnings[] = {
+	{"refused_reloads", write_refused_reload},
+	{"shared_results", write_shared_result},
+	{"unmatched_actions", write_action},
+	{"unchecked_servers", NULL, "Unchecked",
+	 "the actions of {server} were not compared with its tools. Run status while its host is "
+	 "open."},
+	{"run_only_servers", NULL, "Warning",
+	 "{server} is protected only under `counterfoil run`, and none is active."},
+	{"bypassed_profiles", NULL, "Warning",
+	 "the {profile} profile saw no request during {server}/{tool}, so it does not protect that "
+	 "tool. Check its host, and that the server obeys HTTPS_PROXY."},
+	{"edited_files", write_file},
+};
+
+/* Shows that list of the client's last response, unless it is empty. */
+static void write_list(struct admin_client *client, const struct item_list *list, struct buf *text,
+		       struct json_writer *json)
+{
+	const struct json_value *items = op_member(client->json, list->member);
+
+	for (size_t i = 0; i < op_count(items); i++) {
+		if (list->write)
+			list->write(items->array.items[i], &client->mem, text);
+		else
+			op_append_fact(
+				text, list->title,
+				op_fill(items->array.items[i], list->sentence, &client->mem));
+	}
 	if (op_count(items)) {
-		json_name(json, member);
+		json_name(json, list->member);
 		json_tree(json, items, &client->mem);
 	}
 }
@@ -375,13 +370,8 @@ static int write_warnings(struct admin_client *client, struct buf *text, struct 
 {
 	int r = ask_list(client, STR("/api/warnings"));
 
-	write_list(client, "refused_reloads", write_refused_reload, text, json);
-	write_list(client, "shared_results", write_shared_result, text, json);
-	write_list(client, "unmatched_actions", write_action, text, json);
-	write_list(client, "unchecked_servers", write_server, text, json);
-	write_list(client, "run_only_servers", write_run_only, text, json);
-	write_list(client, "bypassed_profiles", write_bypassed, text, json);
-	write_list(client, "edited_files", write_file, text, json);
+	for (size_t i = 0; i < sizeof(warnings) / sizeof(warnings[0]); i++)
+		write_list(client, &warnings[i], text, json);
 	return r;
 }
 
@@ -398,7 +388,7 @@ static int write_report(struct admin_client *client, struct str problem, struct 
 		json_pair(json, "problem", problem);
 	}
 	r = ask_list(client, STR("/api/pauses"));
-	write_list(client, "paused", write_pause, text, json);
+	write_list(client, &pauses, text, json);
 	if (r == EXIT_DONE)
 		r = write_restore_hold(client, gateway, text, json);
 	if (r == EXIT_DONE)

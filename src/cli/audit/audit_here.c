@@ -28,23 +28,20 @@ enum {
 	COMMAND_MEMORY = 1 << 20,
 };
 
-static struct store_audit audit_of(const struct settings *settings)
-{
-	return (struct store_audit){
-		.origin = settings->audit.origin,
-		.anchors = settings->audit.anchors.texts,
-		.anchor_count = settings->audit.anchors.count,
-		.witnesses = settings->audit.witnesses.texts,
-		.witness_count = settings->audit.witnesses.count,
-	};
-}
-
 /* EXIT_DONE, or the exit status after a message. */
 static int open_store(const struct data_place *place, struct vault *vault, struct log *log,
 		      struct store **out_store)
 {
+	const struct settings *settings = place->settings;
 	const struct store_audit audit =
-		place->settings ? audit_of(place->settings) : (struct store_audit){0};
+		!settings ? (struct store_audit){0}
+			  : (struct store_audit){
+				    .origin = settings->audit.origin,
+				    .anchors = settings->audit.anchors.texts,
+				    .anchor_count = settings->audit.anchors.count,
+				    .witnesses = settings->audit.witnesses.texts,
+				    .witness_count = settings->audit.witnesses.count,
+			    };
 	const struct store_options options = {.audit = &audit, .vault = vault};
 	uint64_t interrupted = 0;
 	char why[DATA_PATH_MAX + 512] = "";
@@ -137,17 +134,9 @@ static struct store_command change_of(struct here *here, enum store_kind kind, c
 	};
 }
 
-/* EXIT_DONE where there is nothing against it; else the message. */
-static int told(const char *against)
-{
-	if (against)
-		command_message("%s", against);
-	return against ? EXIT_NOT_SO : EXIT_DONE;
-}
-
 int audit_acknowledge_here(const struct data_place *place, const char *why, bool *out_was_held)
 {
-	struct here here;
+	[[gnu::cleanup(close_here)]] struct here here = {};
 	struct store_command command = {
 		.kind = STORE_ACKNOWLEDGE,
 		.mem = &here.mem,
@@ -155,13 +144,11 @@ int audit_acknowledge_here(const struct data_place *place, const char *why, bool
 	};
 	int status = open_here(place, &here);
 
-	if (status == EXIT_DONE) {
-		gate_ask_now(here.store, &command);
-		*out_was_held = command.result == 0;
-		status = told(command.result < 0 ? "cannot write to the store" : NULL);
-	}
-	close_here(&here);
-	return status;
+	if (status != EXIT_DONE)
+		return status;
+	gate_ask_now(here.store, &command);
+	*out_was_held = command.result == 0;
+	return command.result < 0 ? command_failed("cannot write to the store") : EXIT_DONE;
 }
 
 /* -- ending one ---------------------------------------------------------------------- */
@@ -169,8 +156,6 @@ int audit_acknowledge_here(const struct data_place *place, const char *why, bool
 static const char *against_ending(int result)
 {
 	switch (result) {
-	case 0:
-		return NULL;
 	case STORE_LOST:
 		return "cannot publish the end of the previous epoch; check the audit log "
 		       "directory";
@@ -194,7 +179,7 @@ static int rotate(struct here *here, const char *why, uint32_t *out_epoch)
 		ask(here, &command);
 	}
 	*out_epoch = command.epoch.log_epoch;
-	return told(against_ending(command.result));
+	return command.result ? command_failed("%s", against_ending(command.result)) : EXIT_DONE;
 }
 
 static bool is_seed_gone(const struct data_place *place, struct vault *vault, uint32_t epoch)
@@ -210,7 +195,7 @@ static bool is_seed_gone(const struct data_place *place, struct vault *vault, ui
 int audit_rotate_here(const struct data_place *place, const char *why, uint32_t *out_epoch,
 		      bool *out_is_erased)
 {
-	struct here here;
+	[[gnu::cleanup(close_here)]] struct here here = {};
 	int status = open_here(place, &here);
 
 	if (status == EXIT_DONE)
@@ -218,7 +203,6 @@ int audit_rotate_here(const struct data_place *place, const char *why, uint32_t 
 	close_store(&here);
 	if (status == EXIT_DONE)
 		*out_is_erased = is_seed_gone(place, here.vault, *out_epoch - 1);
-	close_here(&here);
 	return status;
 }
 
@@ -227,8 +211,6 @@ int audit_rotate_here(const struct data_place *place, const char *why, uint32_t 
 static const char *against_erasing(int result)
 {
 	switch (result) {
-	case 0:
-		return NULL;
 	case STORE_LOST:
 		return "that epoch has not ended; run counterfoil audit rotate first";
 	case STORE_EXISTS:
@@ -253,22 +235,20 @@ static bool is_data_key_gone(const struct data_place *place, struct vault *vault
 int audit_erase_here(const struct data_place *place, uint32_t epoch, bool prunes, const char *why,
 		     bool *out_is_erased)
 {
-	struct here here;
-	struct store_command command;
+	[[gnu::cleanup(close_here)]] struct here here = {};
+	struct store_command command = change_of(&here, STORE_ERASE, why);
 	int status = open_here(place, &here);
 
-	if (status == EXIT_DONE) {
-		command = change_of(&here, STORE_ERASE, why);
-		command.epoch.log_epoch = epoch;
-		command.epoch.prunes = prunes;
-		ask(&here, &command);
-		status = told(against_erasing(command.result));
-	}
+	if (status != EXIT_DONE)
+		return status;
+	command.epoch.log_epoch = epoch;
+	command.epoch.prunes = prunes;
+	ask(&here, &command);
+	if (command.result != 0)
+		return command_failed("%s", against_erasing(command.result));
 	close_store(&here);
-	if (status == EXIT_DONE)
-		*out_is_erased = is_data_key_gone(place, here.vault, epoch);
-	close_here(&here);
-	return status;
+	*out_is_erased = is_data_key_gone(place, here.vault, epoch);
+	return EXIT_DONE;
 }
 
 static int offer_id(void *search, const struct audit_record *record)

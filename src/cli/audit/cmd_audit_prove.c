@@ -82,10 +82,9 @@ static int write_proof(const struct proving *proving, const char *name, const st
 
 static int no_path(int r)
 {
-	command_message(
+	return command_failed(
 		"the tiles of the audit log cannot be read; see counterfoil audit verify%s%s",
 		r < 0 ? ": " : "", r < 0 ? fail_text(r) : "");
-	return EXIT_NOT_SO;
 }
 
 static int prove_entry(struct proving *proving, uint64_t index, struct str bytes)
@@ -126,10 +125,8 @@ static int prove_all(struct proving *proving, const struct checkpoint *since)
 {
 	int r = EXIT_DONE;
 
-	if (prover_open(&proving->prover, proving->data) != 0) {
-		command_message("no readable audit log in %s/audit", proving->data);
-		r = EXIT_NOT_SO;
-	}
+	if (prover_open(&proving->prover, proving->data) != 0)
+		r = command_failed("no readable audit log in %s/audit", proving->data);
 	for (size_t i = 0; r == EXIT_DONE && i < proving->count; i++)
 		r = prove_entry(proving, proving->found[i].index, proving->found[i].bytes);
 	if (r == EXIT_DONE && since)

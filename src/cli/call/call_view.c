@@ -6,6 +6,7 @@
 #include "cli/call/call_view.h"
 
 #include "base/terminal.h"
+#include "cli/admin/admin_call.h"
 #include "cli/command.h"
 #include "cli/view/table.h"
 #include "client/result_json.h"
@@ -37,25 +38,12 @@ int call_exit(const struct delivery_result *result)
 	return EXIT_UNKNOWN;
 }
 
-/* As one line. False: no memory, and nothing is printed. */
-static bool print_json(const struct buf *text)
-{
-	[[gnu::cleanup(buf_fini)]] struct buf clean = {.max = VIEW_MAX};
-
-	terminal_append_json(&clean, buf_str(text));
-	buf_append_byte(&clean, '\n');
-	if (text->is_spoiled || clean.is_spoiled)
-		return false;
-	fwrite(clean.at, 1, clean.len, stdout);
-	return true;
-}
-
-bool call_print(const struct delivery_result *result)
+int call_print(const struct delivery_result *result)
 {
 	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = VIEW_MAX};
 
 	result_json_write(&(struct json_writer){&text}, result);
-	return print_json(&text);
+	return admin_print_document(&text);
 }
 
 /* -- the journal --------------------------------------------------------------------- */
@@ -76,7 +64,7 @@ static void write_entry(struct json_writer *json, const struct journal_entry *en
 	json_put_text(json, "reason", entry->reason);
 }
 
-static bool print_list_json(const struct journal_entry *entries, size_t count)
+static int print_list_json(const struct journal_entry *entries, size_t count)
 {
 	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = VIEW_MAX};
 	struct json_writer *json = &(struct json_writer){&text};
@@ -90,11 +78,11 @@ static bool print_list_json(const struct journal_entry *entries, size_t count)
 	}
 	json_close_array(json);
 	json_close_object(json);
-	return print_json(&text);
+	return admin_print_document(&text);
 }
 
-bool call_print_list(const struct journal_entry *entries, size_t count, bool is_json,
-		     struct arena *mem)
+int call_print_list(const struct journal_entry *entries, size_t count, bool is_json,
+		    struct arena *mem)
 {
 	static const struct table_column columns[COLUMNS] = {
 		{"STATE", 10},	 {"TASK", 24}, {"STEP", 24},	{"REQUEST", 48},
@@ -106,7 +94,7 @@ bool call_print_list(const struct journal_entry *entries, size_t count, bool is_
 	if (is_json)
 		return print_list_json(entries, count);
 	if (!table_begin(&table, columns, COLUMNS, count, mem))
-		return false;
+		return command_failed("out of memory");
 	for (size_t i = 0; i < count; i++) {
 		const struct journal_entry *entry = &entries[i];
 		struct str cells[COLUMNS] = {
@@ -125,11 +113,11 @@ bool call_print_list(const struct journal_entry *entries, size_t count, bool is_
 	}
 	table_write(&table, &out);
 	fwrite(out.at, 1, out.len, stdout);
-	return true;
+	return EXIT_DONE;
 }
 
-static bool print_entry_json(const struct journal_entry *entry, const struct journal_event *events,
-			     size_t count)
+static int print_entry_json(const struct journal_entry *entry, const struct journal_event *events,
+			    size_t count)
 {
 	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = VIEW_MAX};
 	struct json_writer *json = &(struct json_writer){&text};
@@ -147,7 +135,7 @@ static bool print_entry_json(const struct journal_entry *entry, const struct jou
 	}
 	json_close_array(json);
 	json_close_object(json);
-	return print_json(&text);
+	return admin_print_document(&text);
 }
 
 static void print_line(const char *name, struct str value)
@@ -159,8 +147,8 @@ static void print_line(const char *name, struct str value)
 	putchar('\n');
 }
 
-bool call_print_entry(const struct journal_entry *entry, const struct journal_event *events,
-		      size_t count, bool is_json)
+int call_print_entry(const struct journal_entry *entry, const struct journal_event *events,
+		     size_t count, bool is_json)
 {
 	if (is_json)
 		return print_entry_json(entry, events, count);
@@ -185,5 +173,5 @@ bool call_print_entry(const struct journal_entry *entry, const struct journal_ev
 		terminal_print(stdout, events[i].note);
 		putchar('\n');
 	}
-	return true;
+	return EXIT_DONE;
 }

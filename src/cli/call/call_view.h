@@ -18,15 +18,15 @@ enum {
 /* Of an outcome; one that is not known is EXIT_UNKNOWN. */
 int call_exit(const struct delivery_result *result);
 
-/* Print the result, one JSON object in a line. False: no memory. */
-bool call_print(const struct delivery_result *result);
+/* Print the result, one JSON object in a line. Returns an exit status. */
+int call_print(const struct delivery_result *result);
 
-/* Entries, newest first: as JSON or as a table. False: no memory. */
-bool call_print_list(const struct journal_entry *entries, size_t count, bool is_json,
-		     struct arena *mem);
+/* Entries, newest first: as JSON or as a table. Returns an exit status. */
+int call_print_list(const struct journal_entry *entries, size_t count, bool is_json,
+		    struct arena *mem);
 
 /* One entry with its events. */
-bool call_print_entry(const struct journal_entry *entry, const struct journal_event *events,
-		      size_t count, bool is_json);
+int call_print_entry(const struct journal_entry *entry, const struct journal_event *events,
+		     size_t count, bool is_json);
 
 #endif

@@ -63,8 +63,8 @@ static int deliver(struct journal *journal, const struct delivery_request *reque
 	r = delivery_send(journal, request, mem, &result, &err);
 	if (r != 0 && r != DELIVERY_UNKEPT)
 		return explain(r, &err);
-	if (!call_print(&result))
-		return command_failed("out of memory");
+	if (call_print(&result) != EXIT_DONE)
+		return EXIT_NOT_SO;
 	return r == 0 ? call_exit(&result) : explain(r, &err);
 }
 
@@ -173,9 +173,7 @@ static int run_list(const struct command_call *call)
 	r = journal_list(journal, &filter, &mem, &entries, &count, &err);
 	if (r != 0)
 		return explain(r, &err);
-	if (!call_print_list(entries, count, call->options[LIST_JSON] != NULL, &mem))
-		return command_failed("out of memory");
-	return EXIT_DONE;
+	return call_print_list(entries, count, call->options[LIST_JSON] != NULL, &mem);
 }
 
 const struct command command_call_list = {
@@ -200,11 +198,8 @@ struct found {
 static int find(const struct command_call *call, size_t journal_option, struct found *found)
 {
 	struct journal_error err;
-	int r;
+	int r = open_journal(call, journal_option, &found->journal);
 
-	*found = (struct found){.journal = NULL};
-	arena_init(&found->mem, DELIVERY_MEMORY_MAX);
-	r = open_journal(call, journal_option, &found->journal);
 	if (r != EXIT_DONE)
 		return r;
 	r = journal_show(found->journal, str_from(call->operands[0]), &found->mem, &found->entry,
@@ -227,14 +222,12 @@ static const struct command_option show_options[] = {
 
 static int run_show(const struct command_call *call)
 {
-	struct found found;
+	[[gnu::cleanup(found_fini)]] struct found found = {.mem.ceiling = DELIVERY_MEMORY_MAX};
 	int r = find(call, SHOW_JOURNAL, &found);
 
-	if (r == EXIT_DONE && !call_print_entry(&found.entry, found.events, found.event_count,
-						call->options[SHOW_JSON] != NULL))
-		r = command_failed("out of memory");
-	found_fini(&found);
-	return r;
+	return r == EXIT_DONE ? call_print_entry(&found.entry, found.events, found.event_count,
+						 call->options[SHOW_JSON] != NULL)
+			      : r;
 }
 
 const struct command command_call_show = {
@@ -257,14 +250,13 @@ static const struct command_option forget_options[] = {
 
 static int run_forget(const struct command_call *call)
 {
-	struct found found;
+	[[gnu::cleanup(found_fini)]] struct found found = {.mem.ceiling = DELIVERY_MEMORY_MAX};
 	struct journal_error err;
 	int r = find(call, FORGET_JOURNAL, &found);
 
 	if (r == EXIT_DONE && journal_forget(found.journal, found.entry.id,
 					     call->options[FORGET_FORCE] != NULL, &err) != 0)
 		r = explain(JOURNAL_REFUSED, &err);
-	found_fini(&found);
 	return r;
 }
 

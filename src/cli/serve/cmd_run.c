@@ -59,8 +59,7 @@ static const struct command_option options[] = {
 
 static int cannot(const char *what, int error)
 {
-	command_message("cannot %s: %s", what, strerror(error));
-	return EXIT_NOT_SO;
+	return command_failed("cannot %s: %s", what, strerror(error));
 }
 
 /* The arguments may hold secrets, so only the program's name is recorded. */

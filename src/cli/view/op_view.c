@@ -370,13 +370,6 @@ static void append_response(const struct json_value *response, struct arena *mem
 	op_append_fact(out, "", op_member_text(response, "digest", mem));
 }
 
-/* Of several names: "op_1, op_2". */
-static void append_names(const char *title, const struct json_value *names, struct arena *mem,
-			 struct buf *out)
-{
-	op_append_fact(out, title, op_joined_text(names, ", ", mem));
-}
-
 static void append_http_writes(const struct json_value *writes, struct arena *mem, struct buf *out)
 {
 	for (size_t i = 0; i < op_count(writes); i++) {
@@ -508,7 +501,8 @@ void op_view_summary(const struct json_value *summary, struct arena *mem, struct
 	const struct json_value *fields = op_member(summary, "fields");
 
 	op_append_fact(out, "Summary", op_member_text(summary, "text", mem));
-	append_names("Business key", op_member(summary, "business_key"), mem, out);
+	op_append_fact(out, "Business key",
+		       op_joined_text(op_member(summary, "business_key"), ", ", mem));
 	for (size_t i = 0; fields && fields->type == JSON_OBJECT && i < fields->object.count; i++) {
 		const struct json_member *field = &fields->object.members[i];
 		struct str value = value_text(field->value, mem);
@@ -574,7 +568,8 @@ static void append_facts(const struct json_value *operation, struct arena *mem, 
 	op_append_fact(out, "Duplicate", executions_text(operation, mem));
 	op_append_fact(out, "Repeat", repeat_text(operation, mem));
 	op_append_fact(out, "Refusals", op_refusals(operation, mem));
-	append_names("Identical to", op_member(operation, "executed_twice"), mem, out);
+	op_append_fact(out, "Identical to",
+		       op_joined_text(op_member(operation, "executed_twice"), ", ", mem));
 	op_append_fact(out, "Marker", op_fill(operation, "{/marker/description}", mem));
 	op_append_fact(out, "Job state", op_fill(operation, "{/job/state}", mem));
 	op_append_fact(out, "Job accepted", op_fill(operation, "{/job/accepted}", mem));
@@ -594,7 +589,8 @@ static void append_facts(const struct json_value *operation, struct arena *mem, 
 			       STR("the audit log; the store has purged this operation"));
 	op_view_summary(op_member(operation, "summary"), mem, out);
 	append_http_writes(op_member(operation, "http_writes"), mem, out);
-	append_names("Retried by", op_member(operation, "retried_by"), mem, out);
+	op_append_fact(out, "Retried by",
+		       op_joined_text(op_member(operation, "retried_by"), ", ", mem));
 	append_tries(operation, mem, out);
 	append_rules(op_member(operation, "rules"), mem, out);
 	append_response(op_member(operation, "response"), mem, out);
