@@ -11,7 +11,7 @@
 #include "base/err.h"
 #include "base/file_io.h"
 #include "base/line_wrap.h"
-#include "cli/aliases.h"
+#include "base/str.h"
 #include "cli/store_choice.h"
 #include "cli/suggest.h"
 #include "config/settings/values.h"
@@ -31,6 +31,80 @@
 enum { LEADING_MAX = 16, TIME_MEMORY = 4096 };
 
 static void print_options(const struct command *command, FILE *out);
+
+/*
+ * Other spellings of commands and options. They work wherever the usual spelling does, and help
+ * lists only the usual one.
+ */
+
+/* The full name of the command that `word` means after the command `parent`; or NULL. */
+static const char *alias_of_command(const char *parent, const char *word)
+{
+	static const struct {
+		const char *parent, *word, *command;
+	} aliases[] = {
+		{"", "ops", "op"},
+		{"", "operation", "op"},
+		{"", "operations", "op"},
+		{"", "explain", "op explain"},
+		{"", "search", "op explain"},
+		{"", "resolve", "op resolve"},
+		{"", "keys", "key"},
+		{"", "secrets", "secret"},
+		{"op", "approve", "approve"},
+		{"op", "deny", "deny"},
+		{"op", "ls", "op list"},
+		{"op", "get", "op show"},
+		{"op", "search", "op explain"},
+		{"op", "find", "op explain"},
+		{"call", "key", "call token"},
+		{"key", "ls", "key list"},
+		{"secret", "ls", "secret list"},
+		{"audit", "list", "audit show"},
+		{"config", "validate", "config check"},
+	};
+
+	for (size_t i = 0; i < sizeof(aliases) / sizeof(aliases[0]); i++)
+		if (strcmp(aliases[i].parent, parent) == 0 && strcmp(aliases[i].word, word) == 0)
+			return aliases[i].command;
+	return NULL;
+}
+
+/* The option that `name` means for a command that has no option of this name; or NULL. */
+/* --token never means --key: a bearer token would be stored as an idempotency key. */
+static const char *alias_of_option(struct str name)
+{
+	static const struct {
+		const char *alias, *option;
+	} aliases[] = {
+		{"--key", "--token"},	 {"--idempotency-key", "--key"},
+		{"--reason", "--why"},	 {"--from", "--since"},
+		{"--to", "--until"},	 {"--data-dir", "--data"},
+		{"--operation", "--op"},
+	};
+
+	for (size_t i = 0; i < sizeof(aliases) / sizeof(aliases[0]); i++)
+		if (str_equal(name, str_from(aliases[i].alias)))
+			return aliases[i].option;
+	return NULL;
+}
+
+/* Whether `command` takes its operand also as the value of the option `name`. */
+static bool alias_is_operand(const char *command, struct str name)
+{
+	if (strcmp(command, "config check") == 0)
+		return str_equal(name, STR("--config"));
+	return strcmp(command, "audit verify") == 0 &&
+	       (str_equal(name, STR("--data")) || str_equal(name, STR("--data-dir")));
+}
+
+/* Whether `name` selects a gateway, and so may come before the command. */
+static bool alias_is_global(struct str name)
+{
+	return str_equal(name, STR("--data")) || str_equal(name, STR("--data-dir")) ||
+	       str_equal(name, STR("--config")) || str_equal(name, STR("--admin")) ||
+	       str_equal(name, STR("--key-file"));
+}
 
 static const char *last_word(const char *name)
 {

@@ -1,5 +1,4 @@
 cli_sources = files(
-  'aliases.c',
   'command.c',
   'data_place.c',
   'found_file.c',

@@ -4,22 +4,25 @@
  * Verifying needs no gate, no store and no secret: it may be done elsewhere, by somebody else, on
  * a copy. Only --state opens a store, of a gate that does not run, and its data keys.
  */
+#include "audit/format/checkpoint.h"
 #include "audit/format/cosignature.h"
 #include "audit/publish/remote.h"
 #include "audit/search/audit_read.h"
 #include "audit/verify/verify.h"
+#include "base/buf.h"
 #include "base/err.h"
 #include "base/progress.h"
 #include "base/terminal.h"
-#include "cli/audit/audit_fetch.h"
+#include "cli/audit/audit_here.h"
 #include "cli/audit/audit_proof.h"
-#include "cli/audit/audit_view.h"
 #include "cli/command.h"
 #include "cli/view/op_view.h"
 #include "store/audit_state.h"
 #include "store/cluster/cluster.h"
+#include "json/json.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <unistd.h>
 
 enum {
@@ -58,6 +61,103 @@ static int exit_status(enum verify_result result)
 	default:
 		return EXIT_NOT_SO;
 	}
+}
+
+/* What verification of an audit log found, for people and for programs. */
+
+/* Append lines for a person. Refusals show in out->is_spoiled. */
+static void audit_view_text(const struct verify_report *report, struct buf *out)
+{
+	char root[CHECKPOINT_HASH_TEXT + 1];
+
+	buf_printf(out, "%s%s%s\n", verify_result_text(report->result), report->why[0] ? ": " : "",
+		   report->why);
+	buf_printf(out, "  entries      %" PRIu64 ", %" PRIu64 " not covered by a checkpoint\n",
+		   report->entries, report->unsealed);
+	checkpoint_hash_write(&report->head_root, root);
+	if (report->has_head)
+		buf_printf(out, "  head         %" PRIu64 " entries, root %s\n", report->head_size,
+			   root);
+	else
+		buf_printf(out, "  head         none\n");
+	if (!report->has_bad)
+		buf_printf(out, "  first bad    none\n");
+	else if (report->bad_to > report->bad_from)
+		buf_printf(out,
+			   "  first bad    entry %" PRIu64 ", or a later one up to %" PRIu64 "\n",
+			   report->bad_from, report->bad_to);
+	else
+		buf_printf(out, "  first bad    entry %" PRIu64 "\n", report->bad_from);
+	buf_printf(out,
+		   "  checkpoints  %" PRIu64 " valid, %" PRIu64
+		   " signatures are older than the key\n",
+		   report->checkpoints, report->unchecked);
+	if (report->is_witnessed)
+		buf_printf(out,
+			   "  witnessed    at %" PRIu64 " (Unix time, reported by the witness)\n",
+			   report->witnessed_s);
+	buf_printf(out, "  epochs       %" PRIu64 ", %" PRIu64 " closed\n",
+		   (uint64_t)report->epochs, (uint64_t)report->seals);
+	if (report->erased)
+		buf_printf(out,
+			   "  erased       %" PRIu64 " data keys, %" PRIu64
+			   " entries pruned after that\n",
+			   (uint64_t)report->erased, report->pruned);
+	if (report->unreadable)
+		buf_printf(out, "  unreadable   %" PRIu64 " entries, the first is %" PRIu64 "\n",
+			   report->unreadable, report->first_unreadable);
+	if (report->missing_tiles)
+		buf_printf(out, "  tiles        %" PRIu64 " missing or too short\n",
+			   report->missing_tiles);
+}
+
+/* Append one JSON object and a newline. */
+static void audit_view_json(const struct verify_report *report, struct buf *out)
+{
+	struct json_writer json = {out};
+
+	json_open_object(&json);
+	verify_report_write(report, &json);
+	json_close_object(&json);
+	(void)buf_append_byte(out, '\n');
+}
+
+enum { SAID_MAX = 64 * 1024 };
+
+static void write_difference(const char *id, const struct audit_difference *difference,
+			     struct buf *out)
+{
+	struct json_writer json;
+
+	json_writer_init(&json, out);
+	json_open_object(&json);
+	json_put_c_text(&json, "operation", id);
+	json_put_c_text(&json, "differs", difference->what);
+	json_pair(&json, "log", difference->in_log);
+	json_pair(&json, "store", difference->in_store);
+	json_close_object(&json);
+}
+
+/* Print one line for an operation that differs between the log and the store. */
+/* References are a service's texts: a terminal does not obey them. */
+static void print_difference(void *is_json, const struct operation_id *id,
+			     const struct audit_difference *difference)
+{
+	[[gnu::cleanup(buf_fini)]] struct buf out = {.max = SAID_MAX};
+	[[gnu::cleanup(buf_fini)]] struct buf line = {.max = SAID_MAX};
+	const char *text = FORMAT_ID(id);
+
+	if (*(const bool *)is_json) {
+		write_difference(text, difference, &line);
+		terminal_append_json(&out, buf_str(&line));
+	} else {
+		buf_printf(&out, "%s  %s: the log has ", text, difference->what);
+		terminal_append(&out, difference->in_log);
+		buf_append_str(&out, STR(", the store "));
+		terminal_append(&out, difference->in_store);
+	}
+	buf_append_byte(&out, '\n');
+	(void)fwrite(out.at, 1, out.len, stdout);
 }
 
 static void print(const struct verify_report *report, bool is_json)
@@ -177,12 +277,6 @@ static int verify_anchored(const char *path, const struct settings *settings,
 
 /* -- the state --------------------------------------------------------------------- */
 
-static void print_difference(void *is_json, const struct operation_id *id,
-			     const struct audit_difference *difference)
-{
-	audit_view_difference(*(const bool *)is_json, id, difference);
-}
-
 static int compare_state(const struct data_place *place, bool is_json)
 {
 	struct audit_state_input input = {
@@ -229,8 +323,6 @@ static bool is_data_directory(const char *path)
 }
 
 /* Verifies a proof file and prints what it proves, or why it does not. */
-
-enum { EXIT_KEY_MISMATCH = 2 };
 
 static const char *const results[] = {
 	[PROOF_HOLDS] = "ok",
@@ -345,7 +437,7 @@ static void print_failure(enum proof_verdict verdict, const struct audit_proof_f
 	arena_fini(&story.mem);
 	buf_fini(&story.text);
 	if (verdict == PROOF_UNKNOWN)
-		return EXIT_KEY_MISMATCH;
+		return EXIT_NO_ANCHOR;
 	return verdict == PROOF_HOLDS ? EXIT_DONE : EXIT_NOT_SO;
 }
 

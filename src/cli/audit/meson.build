@@ -1,8 +1,6 @@
 cli_sources += files(
-  'audit_fetch.c',
   'audit_here.c',
   'audit_proof.c',
-  'audit_view.c',
   'cmd_audit.c',
   'cmd_audit_epoch.c',
   'cmd_audit_prove.c',

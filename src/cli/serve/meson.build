@@ -10,7 +10,6 @@ cli_sources += files(
   'container.c',
   'live_report.c',
   'mcp_config.c',
-  'run_coverage.c',
   'run_gateway.c',
   'run_summary.c',
   'run_targets.c',
