@@ -10,7 +10,6 @@ sources += files(
   'journal_open.c',
   'journal_prune.c',
   'journal_row.c',
-  'left.c',
   'owner.c',
   'payload.c',
   'result_json.c',

@@ -1,5 +1,4 @@
 sources += files(
   'api_caller.c',
   'api_keys.c',
-  'api_session.c',
-  'key_wish.c')
+  'api_session.c')

@@ -1,5 +1,4 @@
 sources += files(
-  'odd_space.c',
   'variables.c',
   'yaml.c',
   'yaml_alias.c')

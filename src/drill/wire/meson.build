@@ -1,7 +1,6 @@
 sources += files(
   'pipes.c',
   'proxy.c',
-  'proxy_wire.c',
   'server.c',
   'session.c',
   'shell.c',
