@@ -67,13 +67,8 @@ bool names_tell_apart(struct str text)
 
 static bool is_word(struct str text)
 {
-	for (size_t i = 0; i < text.len; i++) {
-		char c = ascii_lower(text.at[i]);
-
-		if ((c < 'a' || c > 'z') && c != '_')
-			return false;
-	}
-	return text.len > 0;
+	return text.len &&
+	       str_span(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_") == text.len;
 }
 
 bool names_has(struct str name)
