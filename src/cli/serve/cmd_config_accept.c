@@ -4,6 +4,7 @@
  * It leaves a file for the next load, so it needs neither a running gateway nor the store's lock.
  */
 #include "base/file_owner.h"
+#include "base/shell_word.h"
 #include "cli/command.h"
 #include "cli/local_gateway.h"
 #include "config/store_variables.h"
@@ -67,7 +68,7 @@ static int run(const struct command_call *call)
 	if (store_variables())
 		printf("Other machines see this acceptance once this one has loaded the file:\n"
 		       "  counterfoil run --config %s -- true\n",
-		       file ? file : "FILE");
+		       file ? SHELL_WORD(file) : "FILE");
 	else
 		puts("Start or reload with the file again. That load records this acceptance in "
 		     "the audit log.");

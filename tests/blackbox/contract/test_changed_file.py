@@ -1,5 +1,6 @@
 """A change from one version 2 file to another never frees keys silently."""
 import json
+import os
 
 import pytest
 
@@ -220,6 +221,14 @@ def test_expired_keys_prevent_nothing(start_gate, upstream):
 def test_acceptance_takes_only_a_code(tmp_path):
     assert command('config', 'accept', '../counterfoil.db', '--data', tmp_path).returncode == 2
     assert 'cannot write' in command('config', 'accept', '0' * 16, '--data', tmp_path / 'absent').stderr
+
+
+def test_acceptance_quotes_the_file_in_the_next_command(tmp_path):
+    path = tmp_path / 'my rules.yaml'
+    path.write_text('version: 2\n')
+    store = {'COUNTERFOIL_STORE': 'postgresql://user@127.0.0.1:1/unused', 'COUNTERFOIL_MASTER_KEY': os.urandom(32).hex()}
+    ran = command('config', 'accept', '0' * 16, '--config', path, '--data', tmp_path, env=store)
+    assert f"counterfoil run --config '{path}' -- true" in ran.stdout, ran.stderr
 
 
 @pytest.fixture
