@@ -108,7 +108,7 @@ actions:
       settle: 2m   # how long a write can take to appear
   create_issue:
     tool: gitlab/create_issue
-    unique: {per: content, for: 10m, hold: 0s}   # if the outcome is unknown, a retry after this wait is sent, and may write twice
+    unique: {per: content, for: 10m, hold: 0s}   # if the outcome is unknown, a retry after this wait is refused once, then sent, and may write twice
     # Its fields: project_id, title
     failed_when:   # an MCP SDK rejected the arguments, so a corrected call is sent
       - {at: /content/0/text, tool_error: "MCP error -32602: Input validation error: Invalid arguments for tool create_issue:*"}

@@ -351,13 +351,19 @@ const char *init_rule_read(struct init_rule *rule, enum init_part part, struct s
 
 static void write_per_content(const struct init_rule *rule, struct str duration, struct buf *out)
 {
+	/* A tool's action has `confirm` by default. */
+	bool is_tool = strcmp(rule->named.pattern, PATTERN_TOOL) == 0;
+
 	buf_printf(out, "per: content%s", rule->confirms ? ", confirm: true" : "");
 	if (rule->duration.len)
 		buf_printf(out, ", for: %.*s", STR_ARG(duration));
 	if (rule->hold.len)
 		buf_printf(out, ", hold: %.*s", STR_ARG(rule->hold));
 	buf_printf(out, "}   # %s\n",
-		   rule->confirms   ? "the model decides whether to repeat it"
+		   rule->confirms ? "the model decides whether to repeat it"
+		   : rule->hold.len && is_tool
+			   ? "if the outcome is unknown, a retry after this wait is refused once, "
+			     "then sent, and may write twice"
 		   : rule->hold.len ? "if the outcome is unknown, a retry after this wait is sent, "
 				      "and may write twice"
 		   : rule->duration.len ? "also replays an intended repeat"

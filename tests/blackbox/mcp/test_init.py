@@ -183,6 +183,12 @@ def test_hold_applies_only_to_plain_protect_rules(user):
     assert 'such as 0s' in user.init('--hold', 'never', *rules, status=2).stderr
 
 
+def test_the_comment_on_a_hold_says_that_a_retry_is_refused_once(user):
+    user.add(hub=user.server('hub'))
+    user.init('--protect', 'hub/write')
+    assert 'a retry after this wait is refused once, then sent' in user.file.read_text()
+
+
 def test_a_tool_without_a_hold_takes_three_lines(user):
     user.add(hub=user.server('hub'))
     user.init('--hold', '0s', '--protect', 'hub/write', '--protect', 'hub/typed hold 0s')
