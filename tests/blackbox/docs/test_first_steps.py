@@ -87,9 +87,8 @@ def first_commands(page, heading):
     return section(page, 'First commands').split(f'### {heading}\n')[1].split('\n### ')[0]
 
 
-def test_the_readme_protects_an_agent(sandbox, project):
-    # Shows that after the README's two commands, a restarted task that rewords its ticket is shown the first one.
-    steps = first_commands(README.read_text(), 'Protect your agent')
+def assert_protects_an_agent(readme, sandbox, project):
+    steps = first_commands(readme, 'Protect your agent')
     init, run = first_script(steps).strip().splitlines()
     (project / 'agent').write_text(f"""#!/bin/sh
         curl -s {sandbox.url}/v1/tickets --json '{{"project": "apollo", "title": "Pump '$WORDING'"}}'""")
@@ -102,6 +101,11 @@ def test_the_readme_protects_an_agent(sandbox, project):
     told = json.loads(shell(f'WORDING=drips {run}', project))['message']
     assert told.split() == re.search(r'^```text\n(.*?)^```', steps, re.M | re.S)[1].split()
     assert sandbox.kinds()['tickets'] == 2  # one is from `init`
+
+
+def test_the_readme_protects_an_agent(sandbox, project):
+    # Shows that after the README's two commands, a restarted task that rewords its ticket is shown the first one.
+    assert_protects_an_agent(README.read_text(), sandbox, project)
 
 
 def test_the_readme_says_what_each_retry_gets(sandbox, project):

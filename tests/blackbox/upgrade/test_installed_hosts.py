@@ -210,14 +210,16 @@ def test_init_keeps_the_writes_and_approvals_of_an_entry_without_a_file(develope
 
 @pytest.mark.long  # it builds the release
 @pytest.mark.parametrize('installs_again', [False, True])
-def test_entries_of_0_11_0_replay(developer: Developer, release_0_11_0: pathlib.Path, installs_again: bool) -> None:
+@pytest.mark.parametrize('release', ['0_11_0', '0_12_0'])
+def test_entries_since_0_11_0_replay(developer: Developer, release: str, installs_again: bool,
+                                     request: pytest.FixtureRequest) -> None:
     """That includes a remote entry that it converted. Uninstall restores each byte."""
     def call_remote() -> dict:
         with developer.connect('direct') as client:
             return dict(client.call('typed', id=8))
 
     original = developer.files()
-    developer.install(release_0_11_0)
+    developer.install(request.getfixturevalue(f'release_{release}'))
     rules = '*/typed by id', '*/write for 1h', '*/create_* hold 1h', 'direct/typed by id'
     developer.counterfoil('mcp', 'init', '--yes', *(f'--protect={rule}' for rule in rules), '--approve', '*/merge')
     developer.counterfoil('mcp', 'install', '--yes', '--config', 'counterfoil.yaml')

@@ -1,4 +1,4 @@
-"""The README, tutorials and example files of releases 0.7.0 to 0.11.0 still work."""
+"""The README, tutorials and example files of releases 0.7.0 to 0.12.0 still work."""
 import contextlib
 import pathlib
 import re
@@ -8,6 +8,7 @@ from itertools import product
 
 import pytest
 
+from docs.test_first_steps import assert_protects_an_agent
 from harness.gate import BINARY, ROOT, Gate, command
 from harness.ports import reserve
 from harness.postgres import write_key
@@ -20,7 +21,8 @@ PAYMENTS = {'0.6.0': {'1.': 0, '2.': 2, '4.': 3}, '0.7.0': {'1.': 0, '2.': 2, '4
             '0.8.0': {'1.': 0, '2.': 2, '4.': 3}, '0.9.0': {'1.': 0, '2.': 2, '4.': 3}}
 SINCE_0_8_0 = ['0.8.0', '0.9.0']
 RELEASES = ['0.7.0', *SINCE_0_8_0]
-SINCE_0_10_0 = ['0.10.0', '0.11.0']
+SINCE_0_11_0 = ['0.11.0', '0.12.0']
+SINCE_0_10_0 = ['0.10.0', *SINCE_0_11_0]
 # These would lead to the developer's own gateway or proxy.
 PERSONAL = ('COUNTERFOIL_DATA', 'COUNTERFOIL_KEY', 'HTTP_PROXY', 'http_proxy', 'ALL_PROXY', 'all_proxy')
 TUTORIALS = {'tickets': 7, 'payments': 17, 'deployments': 15}  # with the number of their commands
@@ -168,30 +170,38 @@ def test_the_starter_makes_one_ticket(readme, sandbox, project, is_upgraded, req
 
 
 @pytest.mark.parametrize('release', SINCE_0_10_0)
-def test_the_first_commands(readme, sandbox, project):
-    # Shows that "Protect your agent" pays once, and that "Protect your API" makes one ticket.
+def test_the_first_commands(release, readme, sandbox, project):
+    # Shows that "Protect your API" makes one ticket, and that "Protect your agent" pays once where it is a script.
+    payments = int(release != '0.12.0')
     listen = f'127.0.0.1:{reserve()}'
     readme = readme.replace('\n### ', '\n## ').replace('127.0.0.1:8080', listen)
     readme = readme.replace('serve --config', f'serve --upstream {sandbox.url} --config')
     (project / 'counterfoil.yaml').write_text(blocks(readme, 'config')[0][1])
-    follow(readme, 'Protect your agent', project)
+    if payments:
+        follow(readme, 'Protect your agent', project)
     (project / 'api').mkdir()
     install(BINARY, project / 'api')
     with deployed(readme, project / 'api', 'Protect your API', listen):
         follow(readme, 'Protect your API', project / 'api')
-    assert (sandbox.kinds()['payments'], sandbox.kinds()['tickets']) == (1, 1)
+    assert (sandbox.kinds()['payments'], sandbox.kinds()['tickets']) == (payments, 1)
+
+
+@pytest.mark.parametrize('release', ['0.12.0'])
+def test_a_restarted_model_is_shown_its_ticket(readme, sandbox, project):
+    # Shows that "Protect your agent" takes the same answers, and gives the same list under a new heading.
+    assert_protects_an_agent(readme.replace('earlier attempts', 'other attempts'), sandbox, project)
 
 
 @pytest.mark.parametrize('release, name', [*product(PAYMENTS, EXAMPLES),
                                            *product(['0.10.0'], EXAMPLES + ADDED_IN_0_7_0 + ADDED_IN_0_8_0),
-                                           *product(['0.11.0'], EXAMPLES_OF_0_11_0),
+                                           *product(SINCE_0_11_0, EXAMPLES_OF_0_11_0),
                                            *product(RELEASES, ADDED_IN_0_7_0),
                                            *product(SINCE_0_8_0, ADDED_IN_0_8_0)])
 def test_an_example_is_valid(tmp_path, release, name):
     variables = {'STORE_URL': 'postgresql://127.0.0.1/gate', 'SANDBOX_URL': 'http://127.0.0.1:9000',
                  'MASTER_KEY_FILE': write_key(tmp_path / 'master.key')}
     file = tmp_path / 'example.yaml'
-    if release == '0.6.0' or (name in ('gate', 'practice') and release != '0.11.0'):
+    if release == '0.6.0' or (name in ('gate', 'practice') and release not in SINCE_0_11_0):
         with tarfile.open(CONVERTED) as archive:
             file.write_bytes(archive.extractfile(f'{release}/{name}.yaml').read())
     else:
