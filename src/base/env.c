@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <time.h>
 
-enum { RANDOM_POOL = 512 };
+enum { RANDOM_POOL = 2048 };
 
 static int64_t machine_wall_ms(const struct env *env)
 {
@@ -32,8 +32,9 @@ static int64_t machine_uptime_ms(const struct env *env)
 }
 
 /*
- * Randomness comes from the kernel in pools of a thread's own, since each asking is a system
- * call; what has been given out is wiped from the pool.
+ * Each thread expands a seed from the kernel into a pool, with ChaCha20. Every write takes several
+ * nonces, so a system call for each would show, and so would that many of the kernel's bytes. What
+ * has been given out is wiped from the pool.
  */
 static void machine_random(const struct env *env, void *out, size_t len)
 {
@@ -45,7 +46,11 @@ static void machine_random(const struct env *env, void *out, size_t len)
 		return;
 	}
 	if (len > left) {
-		randombytes_buf(pool, sizeof(pool));
+		uint8_t seed[randombytes_SEEDBYTES];
+
+		randombytes_buf(seed, sizeof(seed));
+		randombytes_buf_deterministic(pool, sizeof(pool), seed);
+		sodium_memzero(seed, sizeof(seed));
 		left = sizeof(pool);
 	}
 	left -= len;

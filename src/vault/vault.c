@@ -57,13 +57,6 @@ void vault_derive(const struct vault *vault, const char *purpose, uint8_t *out, 
 	require(r == 0);
 }
 
-static void next_nonce(struct vault *vault, uint8_t out[VAULT_NONCE_SIZE])
-{
-	pthread_mutex_lock(&vault->lock);
-	nonces_next(&vault->nonces, vault->env, out);
-	pthread_mutex_unlock(&vault->lock);
-}
-
 /* What a sealed text is bound to. */
 static size_t bind(struct vault_place place, const uint8_t head[HEAD_SIZE], uint8_t out[PLACE_SIZE])
 {
@@ -105,7 +98,8 @@ void vault_seal_parts(struct vault *vault, struct vault_place place, const struc
 	if (!at)
 		return;
 	put_head(key->number, at);
-	next_nonce(vault, at + HEAD_SIZE);
+	/* Never a counter, which a restored backup would repeat. */
+	env_random(vault->env, at + HEAD_SIZE, VAULT_NONCE_SIZE);
 	plain = at + HEAD_SIZE + VAULT_NONCE_SIZE;
 	for (size_t i = 0, done = 0; i < count; done += parts[i++].len)
 		if (parts[i].len)
@@ -168,7 +162,6 @@ void vault_close(struct vault *vault)
 	if (!vault)
 		return;
 	sodium_free(vault->ring); /* wipes it */
-	pthread_mutex_destroy(&vault->lock);
 	pthread_mutex_destroy(&vault->reload_lock);
 	arena_fini(&vault->master_mem);
 	free(vault->folder);

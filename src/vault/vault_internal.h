@@ -3,7 +3,6 @@
 #define VAULT_VAULT_INTERNAL_H
 
 #include "vault/box.h"
-#include "vault/nonces.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -22,9 +21,7 @@ struct vault {
 	const struct env *env;
 	char *folder;
 	struct ring *ring;
-	atomic_size_t count;  /* of its keys; grows */
-	pthread_mutex_t lock; /* what follows */
-	struct nonces nonces;
+	atomic_size_t count; /* of its keys; grows */
 
 	pthread_mutex_t reload_lock; /* what follows */
 	struct vault_master master;  /* of a remote vault; its strings are in master_mem */

@@ -284,7 +284,6 @@ static struct vault *vault_new(const char *folder, const struct env *env)
 
 	if (!vault)
 		return NULL;
-	pthread_mutex_init(&vault->lock, NULL);
 	pthread_mutex_init(&vault->reload_lock, NULL);
 	vault->env = env;
 	vault->folder = strdup(folder);

@@ -17,7 +17,6 @@
 #include "store/cluster/cluster.h"
 #include "store/postgres/postgres.h"
 #include "store/publish/sealer.h"
-#include "vault/nonces.h"
 
 #include <limits.h>
 
@@ -42,7 +41,6 @@ struct audit_queue {
 	int64_t stream, committed;
 	bool has_sent;
 	struct buf entries, body;
-	struct nonces nonces;
 };
 
 /* Entries that follow the tip and are not stored yet. */
@@ -52,7 +50,6 @@ struct audit_draft {
 	struct buf entries, leaves; /* of the unfinished chunk */
 	bool has_plaintext;
 	struct pg_array firsts, plaintexts, chunk_leaves, chunk_entries;
-	struct nonces nonces;
 	int failure;
 };
 

@@ -81,7 +81,7 @@ static int save(void *context, struct pg_writer *writer)
 	body = (uint8_t *)buf_reserve(&queue->body, queue->entries.len + BODY_OVERHEAD);
 	if (!body)
 		return FAIL_STORE;
-	nonces_next(&queue->nonces, &env_machine, body);
+	env_random(&env_machine, body, ENTRY_NONCE_SIZE);
 	pthread_mutex_lock(&audit->lock);
 	row.epoch = audit->epoch;
 	crypto_aead_xchacha20poly1305_ietf_encrypt(

@@ -142,7 +142,7 @@ void audit_draft_add(struct shared_audit *audit, enum entry_type type, int64_t t
 	if (entry_type_is_encrypted(type) == draft->has_plaintext)
 		end_chunk(draft);
 	if (entry_type_is_encrypted(type))
-		nonces_next(&draft->nonces, &env_machine, entry.nonce);
+		env_random(&env_machine, entry.nonce, ENTRY_NONCE_SIZE);
 	else
 		draft->has_plaintext = true;
 	if (draft->text.is_spoiled ||

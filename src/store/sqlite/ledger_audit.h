@@ -22,7 +22,6 @@
 #include "audit/search/index.h"
 #include "store/publish/sealer.h"
 #include "store/store.h"
-#include "vault/nonces.h"
 
 #include <limits.h>
 #include <sqlite3.h>
@@ -63,7 +62,6 @@ struct ledger_audit {
 	struct sealer_slice fresh; /* entries that were committed last; may be empty… */
 	uint64_t fresh_first, fresh_end;
 	struct sealer_slice slice; /* what was read for the sealer */
-	struct nonces nonces;
 	struct index_drafts *drafts;
 
 	/* Epochs. */

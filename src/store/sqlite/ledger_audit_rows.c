@@ -14,8 +14,6 @@
 
 #include "base/err.h"
 
-static_assert((int)VAULT_NONCE_SIZE == (int)ENTRY_NONCE_SIZE, "one kind of nonce");
-
 enum {
 	ROW_MAX = 1 << 20,   /* bytes after which a transaction begins another row */
 	FRESH_MAX = 1 << 20, /* bytes that are kept in memory for the sealer */
@@ -101,7 +99,7 @@ int ledger_audit_append(struct sqlite_ledger *ledger, enum entry_type type)
 		begin_row(audit);
 	}
 	if (entry_type_is_encrypted(type))
-		nonces_next(&audit->nonces, ledger->base.env, entry.nonce);
+		env_random(ledger->base.env, entry.nonce, ENTRY_NONCE_SIZE);
 	if (r == 0 &&
 	    tip_append(&audit->tip, &entry, &audit->now.keys.data, &audit->row, NULL) != 0)
 		r = fail(FAIL_STORE);
