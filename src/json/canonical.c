@@ -11,6 +11,9 @@
 #include "base/err.h"
 #include "json/internal.h"
 
+#include <stdio.h>
+#include <sys/param.h>
+
 enum { LEVELS_FIRST = 16 };
 
 /* An array or object that is being written. */
@@ -88,29 +91,17 @@ static int write_value(struct walk *walk, const struct json_value *value)
 	impossible("a JSON value of no type");
 }
 
-static int add_levels(struct walk *walk)
-{
-	struct level *levels;
-
-	if (walk->capacity > SIZE_MAX / 2 / sizeof(*levels))
-		return FAIL_MEMORY;
-	levels = arena_alloc(walk->mem, 2 * walk->capacity * sizeof(*levels));
-	if (!levels)
-		return FAIL_MEMORY;
-	memcpy(levels, walk->levels, walk->depth * sizeof(*levels));
-	walk->levels = levels;
-	walk->capacity *= 2;
-	return 0;
-}
-
 static int open_level(struct walk *walk, const struct json_value *value)
 {
 	struct json_place *places = NULL;
 	int r = 0;
 
 	if (walk->depth == walk->capacity)
-		r = add_levels(walk);
-	if (r == 0 && value->type == JSON_OBJECT && value->object.count)
+		walk->levels = json_grow_stack(walk->levels, sizeof(*walk->levels), &walk->capacity,
+					       walk->mem);
+	if (!walk->levels)
+		return FAIL_MEMORY;
+	if (value->type == JSON_OBJECT && value->object.count)
 		r = json_order(value->object.members, value->object.count, walk->mem, &places);
 	if (r != 0)
 		return r;
@@ -118,7 +109,6 @@ static int open_level(struct walk *walk, const struct json_value *value)
 	return buf_append_byte(walk->out, value->type == JSON_OBJECT ? '{' : '[');
 }
 
-static int write_item(struct walk *walk, struct level *level);
 static int write_member(struct walk *walk, struct level *level);
 
 /* The next item or member, or the closing bracket. */
@@ -136,12 +126,8 @@ static int go_on(struct walk *walk, struct level *level)
 		r = buf_append_byte(walk->out, ',');
 	if (r != 0)
 		return r;
-	return is_object ? write_member(walk, level) : write_item(walk, level);
-}
-
-static int write_item(struct walk *walk, struct level *level)
-{
-	return write_value(walk, level->value->array.items[level->next++]);
+	return is_object ? write_member(walk, level)
+			 : write_value(walk, level->value->array.items[level->next++]);
 }
 
 static int write_member(struct walk *walk, struct level *level)
@@ -156,71 +142,30 @@ static int write_member(struct walk *walk, struct level *level)
 
 /* Numbers: the four layouts of ECMA-262, Number::toString */
 
-static int write_zeros(struct buf *out, size_t count)
-{
-	static const char zeros[] = "000000000000000000000";
-
-	require(count < sizeof(zeros));
-	return buf_append(out, zeros, count);
-}
-
-/* 4900 */
-static int write_whole(struct buf *out, struct str digits, size_t point)
-{
-	int r = buf_append_str(out, digits);
-
-	return r ? r : write_zeros(out, point - digits.len);
-}
-
-/* 4.9 */
-static int write_mixed(struct buf *out, struct str digits, size_t point)
-{
-	int r = buf_append(out, digits.at, point);
-
-	if (r == 0)
-		r = buf_append_byte(out, '.');
-	return r ? r : buf_append_str(out, str_from_index(digits, point));
-}
-
-/* 0.0049 */
-static int write_small(struct buf *out, struct str digits, size_t zeros)
-{
-	int r = buf_append(out, "0.", 2);
-
-	if (r == 0)
-		r = write_zeros(out, zeros);
-	return r ? r : buf_append_str(out, digits);
-}
-
-/* 4.9e+30 */
-static int write_scientific(struct buf *out, struct str digits, int32_t exponent)
-{
-	uint64_t magnitude = (uint64_t)(exponent < 0 ? -(int64_t)exponent : exponent);
-	int r = digits.len == 1 ? buf_append_str(out, digits) : write_mixed(out, digits, 1);
-
-	if (r == 0)
-		r = buf_append(out, exponent < 0 ? "e-" : "e+", 2);
-	return r ? r : buf_append_u64(out, magnitude);
-}
-
 static int write_number(struct buf *out, const struct json_number *number)
 {
+	static const char zeros[] = "000000000000000000000";
 	struct str digits = number->digits;
-	int32_t point = number->point;
-	int r;
+	bool is_scientific = number->point > 21 || number->point <= -6;
+	int32_t point = is_scientific ? 1 : number->point;
+	size_t places = (size_t)MAX(point, 0), whole = MIN(places, digits.len);
+	char exponent[sizeof("e-2147483648")] = "";
+	int exponent_len =
+		is_scientific ? snprintf(exponent, sizeof(exponent), "e%+d", number->point - 1) : 0;
+	const struct str pieces[] = {
+		str_of("-", number->is_negative),
+		whole ? str_of(digits.at, whole) : STR("0"),
+		str_of(zeros, places - whole), /* 4900 */
+		str_of(".", whole < digits.len),
+		str_of(zeros, (size_t)MAX(-point, 0)),	/* 0.0049 */
+		str_from_index(digits, whole),		/* 4.9 */
+		str_of(exponent, (size_t)exponent_len), /* 4.9e+30 */
+	};
+	int r = 0;
 
 	if (digits.len == 0)
 		return buf_append_byte(out, '0');
-	if (number->is_negative) {
-		r = buf_append_byte(out, '-');
-		if (r != 0)
-			return r;
-	}
-	if (point > 21 || point <= -6)
-		return write_scientific(out, digits, point - 1);
-	if (point <= 0)
-		return write_small(out, digits, (size_t)-point);
-	if ((size_t)point >= digits.len)
-		return write_whole(out, digits, (size_t)point);
-	return write_mixed(out, digits, (size_t)point);
+	for (size_t i = 0; r == 0 && i < sizeof(pieces) / sizeof(pieces[0]); i++)
+		r = pieces[i].len ? buf_append_str(out, pieces[i]) : 0;
+	return r;
 }

@@ -55,6 +55,9 @@ int json_repair_string(const char **at, const char *end, struct arena *mem, stru
 int json_scan_number(const char **at, const char *end, const struct json_limits *limits,
 		     struct arena *mem, struct json_number *out_number, struct json_fault *fault);
 
+/* A copy of a full stack with twice its capacity, in `mem`. NULL without room. */
+void *json_grow_stack(const void *items, size_t item_size, size_t *capacity, struct arena *mem);
+
 /* A member in its place in the order; `prefix` decides most comparisons at a glance. */
 struct json_place {
 	uint64_t prefix;

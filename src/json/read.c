@@ -317,19 +317,13 @@ static int new_value(struct reader *reader, enum json_type type, struct json_val
 	return 0;
 }
 
-static int add_frames(struct reader *reader)
+void *json_grow_stack(const void *items, size_t item_size, size_t *capacity, struct arena *mem)
 {
-	struct frame *frames;
+	size_t size = *capacity * item_size;
+	void *grown = size <= SIZE_MAX / 2 ? arena_alloc(mem, 2 * size) : NULL;
 
-	if (reader->capacity > SIZE_MAX / 2 / sizeof(*frames))
-		return FAIL_MEMORY;
-	frames = arena_alloc(reader->mem, 2 * reader->capacity * sizeof(*frames));
-	if (!frames)
-		return FAIL_MEMORY;
-	memcpy(frames, reader->frames, reader->depth * sizeof(*frames));
-	reader->frames = frames;
-	reader->capacity *= 2;
-	return 0;
+	*capacity *= 2;
+	return grown ? memcpy(grown, items, size) : NULL;
 }
 
 static int open_frame(struct reader *reader, struct json_value *value)
@@ -338,7 +332,10 @@ static int open_frame(struct reader *reader, struct json_value *value)
 		return json_fault_says(&reader->fault, reader->at,
 				       "arrays and objects nested more than %zu deep",
 				       reader->limits->depth);
-	if (reader->depth == reader->capacity && add_frames(reader) != 0)
+	if (reader->depth == reader->capacity)
+		reader->frames = json_grow_stack(reader->frames, sizeof(*reader->frames),
+						 &reader->capacity, reader->mem);
+	if (!reader->frames)
 		return FAIL_MEMORY;
 	reader->frames[reader->depth++] = (struct frame){
 		.value = value,
@@ -518,20 +515,14 @@ static int refuse_twins(struct reader *reader, const struct frame *frame,
 static int twin_fault(struct reader *reader, const struct frame *frame, size_t index)
 {
 	const struct pending *pending = frame->first_member;
-	struct str name;
-	size_t shown = 0, length;
+	struct str name, shown;
 
 	for (size_t i = 0; i < index; i++)
 		pending = pending->next;
 	name = pending->member.name;
-	while (shown < name.len) {
-		length = json_utf8_length(name.at + shown, name.at + name.len);
-		if (length == 0 || shown + length > NAME_SHOWN)
-			break;
-		shown += length;
-	}
+	shown = str_cut(name, NAME_SHOWN);
 	reader->line = pending->line;
 	reader->line_start = reader->at - (pending->column - 1);
 	return json_fault_says(&reader->fault, reader->at, "the field \"%.*s%s\" appears twice",
-			       (int)shown, name.len ? name.at : "", shown < name.len ? "…" : "");
+			       STR_ARG(shown), shown.len < name.len ? "…" : "");
 }

@@ -135,25 +135,14 @@ static size_t utf8_write(int32_t point, char *out)
 /* The character that an escape (already checked) stands for; *at goes past it. */
 static int32_t escaped_point(const char **at, const char *end)
 {
+	static const char names[] = "bfnrt\"\\/", characters[] = "\b\f\n\r\t\"\\/";
 	char letter = (*at)[1];
 	int32_t unit;
 
 	*at += 2;
-	switch (letter) {
-	case 'b':
-		return '\b';
-	case 'f':
-		return '\f';
-	case 'n':
-		return '\n';
-	case 'r':
-		return '\r';
-	case 't':
-		return '\t';
-	case 'u':
-		break;
-	default:
-		return letter;
+	for (size_t i = 0; names[i]; i++) {
+		if (letter == names[i])
+			return characters[i];
 	}
 	unit = code_unit(*at, end);
 	*at += 4;
