@@ -25,16 +25,12 @@ bool cosignature_key_read(struct str text, struct note_verifier *out_witness)
 static bool holds(struct str text, uint64_t time_s, const uint8_t *signature,
 		  const struct note_verifier *witness)
 {
-	struct buf message;
-	bool is_good;
+	[[gnu::cleanup(buf_fini)]] struct buf message = {.max = NOTE_SIZE_MAX + HEAD_MAX};
 
-	buf_init(&message, NOTE_SIZE_MAX + HEAD_MAX);
 	(void)buf_printf(&message, "cosignature/v1\ntime %" PRIu64 "\n", time_s);
-	is_good = buf_append_str(&message, text) == 0 &&
-		  crypto_sign_verify_detached(signature, (const uint8_t *)message.at, message.len,
-					      witness->public_key) == 0;
-	buf_fini(&message);
-	return is_good;
+	return buf_append_str(&message, text) == 0 &&
+	       crypto_sign_verify_detached(signature, (const uint8_t *)message.at, message.len,
+					   witness->public_key) == 0;
 }
 
 static enum note_verdict check(struct str text, const struct note_signature *signature,

@@ -10,7 +10,9 @@
 #include "base/base64.h"
 #include "base/err.h"
 #include "base/hash.h"
+#include "json/json.h"
 
+#include <endian.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <unictype.h>
@@ -29,17 +31,12 @@ static_assert(NOTE_NAME_MAX + 1 + ID_DIGITS + 1 + KEY_TEXT < NOTE_KEY_MAX, "a ke
 
 static const struct str dash = {"\xe2\x80\x94 ", 4};
 
-static bool is_utf8(struct str text)
-{
-	return text.len == 0 || u8_check((const uint8_t *)text.at, text.len) == NULL;
-}
-
 bool note_name_is_good(struct str name)
 {
 	size_t at = 0;
 	ucs4_t c;
 
-	if (name.len == 0 || name.len > NOTE_NAME_MAX || !is_utf8(name))
+	if (name.len == 0 || name.len > NOTE_NAME_MAX || !json_is_utf8(name))
 		return false;
 	while (at < name.len) {
 		at += (size_t)u8_mbtouc(&c, (const uint8_t *)name.at + at, name.len - at);
@@ -60,8 +57,7 @@ static uint32_t id_of(const struct note_verifier *verifier, enum note_algorithm 
 	hasher_add(&hasher, between, sizeof(between));
 	hasher_add(&hasher, verifier->public_key, NOTE_PUBLIC_SIZE);
 	hasher_end(&hasher, &hash);
-	return (uint32_t)hash.bytes[0] << 24 | (uint32_t)hash.bytes[1] << 16 |
-	       (uint32_t)hash.bytes[2] << 8 | hash.bytes[3];
+	return (uint32_t)(bytes_to_u64(hash.bytes) >> 32);
 }
 
 static void set_name(struct note_verifier *verifier, struct str name)
@@ -87,22 +83,6 @@ void note_signer_fini(struct note_signer *signer)
 		sodium_memzero(signer, sizeof(*signer));
 }
 
-/* Eight lower-case digits. */
-static bool read_id(struct str text, uint32_t *out_id)
-{
-	uint32_t id = 0;
-
-	if (text.len != ID_DIGITS)
-		return false;
-	for (size_t i = 0; i < text.len; i++) {
-		if (hex_digit(text.at[i]) < 0 || ascii_lower(text.at[i]) != text.at[i])
-			return false;
-		id = id << 4 | (uint32_t)hex_digit(text.at[i]);
-	}
-	*out_id = id;
-	return true;
-}
-
 bool note_verifier_read(struct str text, struct note_verifier *out_verifier)
 {
 	return note_verifier_read_as(text, NOTE_ED25519, out_verifier);
@@ -113,6 +93,7 @@ bool note_verifier_read_as(struct str text, enum note_algorithm algorithm,
 {
 	uint8_t key[1 + NOTE_PUBLIC_SIZE];
 	struct note_verifier verifier;
+	char digits[ID_DIGITS + 1];
 	struct str name, id;
 	size_t len;
 
@@ -124,7 +105,9 @@ bool note_verifier_read_as(struct str text, enum note_algorithm algorithm,
 		return false;
 	set_name(&verifier, name);
 	memcpy(verifier.public_key, key + 1, NOTE_PUBLIC_SIZE);
-	if (!read_id(id, &verifier.id) || verifier.id != id_of(&verifier, algorithm))
+	verifier.id = id_of(&verifier, algorithm);
+	snprintf(digits, sizeof(digits), "%08x", verifier.id);
+	if (!str_equal(id, str_from(digits)))
 		return false;
 	*out_verifier = verifier;
 	return true;
@@ -153,8 +136,7 @@ int note_sign(struct str text, const struct note_signer *signer, struct buf *out
 	char coded[SIGNATURE_TEXT + 1];
 
 	require(text.len > 0 && text.at[text.len - 1] == '\n');
-	for (int i = 0; i < ID_SIZE; i++)
-		bytes[i] = (uint8_t)(signer->verifier.id >> (24 - 8 * i));
+	memcpy(bytes, &(uint32_t){htobe32(signer->verifier.id)}, ID_SIZE);
 	(void)crypto_sign_detached(bytes + ID_SIZE, NULL, (const uint8_t *)text.at, text.len,
 				   signer->secret);
 	(void)sodium_bin2base64(coded, sizeof(coded), bytes, sizeof(bytes),
@@ -220,7 +202,7 @@ bool note_read(struct str bytes, struct note *out_note)
 	struct note note = {.count = 0};
 
 	if (bytes.len == 0 || bytes.len > NOTE_SIZE_MAX || bytes.at[bytes.len - 1] != '\n' ||
-	    has_controls(bytes) || !is_utf8(bytes) || !cut(bytes, &note))
+	    has_controls(bytes) || !json_is_utf8(bytes) || !cut(bytes, &note))
 		return false;
 	rest = str_of(note.signatures.at, note.signatures.len - 1);
 	while (str_split(&rest, '\n', &line)) {
@@ -234,7 +216,7 @@ bool note_read(struct str bytes, struct note *out_note)
 
 bool note_next(struct str *signatures, struct note_signature *out_signature)
 {
-	uint8_t start[6];
+	uint8_t start[sizeof(uint64_t)] = {};
 	size_t end = str_find(*signatures, '\n'), len;
 
 	if (end == signatures->len)
@@ -247,8 +229,7 @@ bool note_next(struct str *signatures, struct note_signature *out_signature)
 	out_signature->id = 0;
 	/* Else its id has no signature behind it: is_coded() let none in. */
 	if (base64_read(str_of(out_signature->coded.at, ID_TEXT), start, sizeof(start), &len))
-		for (size_t i = 0; i < ID_SIZE; i++)
-			out_signature->id = out_signature->id << 8 | start[i];
+		out_signature->id = (uint32_t)(bytes_to_u64(start) >> 32);
 	return true;
 }
 

@@ -3,29 +3,12 @@
 
 #include "base/base64.h"
 #include "base/err.h"
+#include "core/text.h"
 
-#include <sodium.h>
+#include <inttypes.h>
 
 static const struct str first_line = {"c2sp.org/tlog-proof@v1", 22};
 static const struct str extra_word = {"extra ", 6}, index_word = {"index ", 6};
-
-static int write_extra(struct str extra, struct buf *out)
-{
-	size_t size = sodium_base64_ENCODED_LEN(extra.len, sodium_base64_VARIANT_ORIGINAL);
-	char *at;
-
-	if (extra.len > PROOF_EXTRA_MAX)
-		return FAIL_LIMIT;
-	(void)buf_append_str(out, extra_word);
-	at = buf_reserve(out, size); /* its NUL becomes the newline */
-	if (!at)
-		return FAIL_LIMIT;
-	(void)sodium_bin2base64(at, size, (const uint8_t *)extra.at, extra.len,
-				sodium_base64_VARIANT_ORIGINAL);
-	at[size - 1] = '\n';
-	buf_commit(out, size);
-	return 0;
-}
 
 int proof_path_write(const struct tree_proof *path, struct str checkpoint, struct buf *out)
 {
@@ -41,32 +24,24 @@ int proof_path_write(const struct tree_proof *path, struct str checkpoint, struc
 
 int proof_write(const struct proof *proof, struct buf *out)
 {
-	int r = 0;
-
-	(void)buf_append_str(out, first_line);
-	(void)buf_append_byte(out, '\n');
-	if (proof->extra.at)
-		r = write_extra(proof->extra, out);
-	if (r != 0)
-		return r;
-	(void)buf_append_str(out, index_word);
-	(void)buf_append_u64(out, proof->index);
-	(void)buf_append_byte(out, '\n');
+	if (proof->extra.len > PROOF_EXTRA_MAX)
+		return FAIL_LIMIT;
+	(void)buf_printf(out, "%.*s\n", STR_ARG(first_line));
+	if (proof->extra.at) {
+		(void)buf_append_str(out, extra_word);
+		text_append_base64(out, proof->extra);
+		(void)buf_append_byte(out, '\n');
+	}
+	(void)buf_printf(out, "%.*s%" PRIu64 "\n", STR_ARG(index_word), proof->index);
 	return proof_path_write(&proof->path, proof->checkpoint, out);
 }
 
 static bool read_extra(struct str coded, struct arena *mem, struct str *out_extra)
 {
-	uint8_t *bytes;
-	size_t len;
-
 	if (coded.len / 4 * 3 > PROOF_EXTRA_MAX + 2)
 		return false;
-	bytes = arena_alloc(mem, coded.len + 1);
-	if (!bytes || !base64_read(coded, bytes, coded.len + 1, &len) || len > PROOF_EXTRA_MAX)
-		return false;
-	*out_extra = str_of((const char *)bytes, len);
-	return true;
+	*out_extra = base64_decode(coded, BASE64_PADDED, mem);
+	return out_extra->at && out_extra->len <= PROOF_EXTRA_MAX;
 }
 
 bool proof_path_read(struct str bytes, struct tree_proof *out_path, struct str *out_checkpoint)

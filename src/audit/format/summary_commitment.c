@@ -34,18 +34,12 @@ bool summary_commit_value(const struct hash *salt, const struct json_value *summ
 
 bool summary_commit(const struct hash *salt, struct str json, struct hash *out_digest)
 {
-	struct json_value *summary;
-	struct json_error error;
-	struct arena mem;
-	bool is_done;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = SUMMARY_MEMORY};
+	struct json_value *summary = json_parse(json, &mem);
 
-	arena_init(&mem, SUMMARY_MEMORY);
-	is_done = json_read(json, &json_limits_default, &mem, &summary, &error) == 0;
 	/* They come last. A proof must disclose all that is committed to, and operators see none.
 	 */
-	if (is_done && json_member(summary, STR("values")))
+	if (json_member(summary, STR("values")))
 		summary->object.count--;
-	is_done = is_done && summary_commit_value(salt, summary, &mem, out_digest);
-	arena_fini(&mem);
-	return is_done;
+	return summary && summary_commit_value(salt, summary, &mem, out_digest);
 }

@@ -10,6 +10,8 @@
 
 #include "base/err.h"
 
+#include <endian.h>
+
 enum { SIZE_BYTES = 8 };
 
 /* So that a leaf is never taken for a node. */
@@ -66,29 +68,23 @@ int tree_append(struct tree_frontier *frontier, const struct hash *leaf,
 	return 0;
 }
 
+static int read_frontier(void *state, unsigned level, uint64_t index, struct hash *out_hash)
+{
+	*out_hash = ((const struct tree_frontier *)state)->nodes[level];
+	return 0;
+}
+
 void tree_root(const struct tree_frontier *frontier, struct hash *out_root)
 {
-	bool is_first = true;
+	const struct tree_nodes nodes = {read_frontier, (void *)frontier};
 
-	if (frontier->size == 0)
-		hash_bytes(NULL, 0, out_root);
-	for (size_t level = 0; level < TREE_LEVELS; level++) {
-		if (!(frontier->size >> level & 1))
-			continue;
-		if (is_first)
-			*out_root = frontier->nodes[level];
-		else
-			tree_hash_node(&frontier->nodes[level], out_root, out_root);
-		is_first = false;
-	}
+	require(tree_root_at(&nodes, frontier->size, out_root) == 0);
 }
 
 int tree_frontier_write(const struct tree_frontier *frontier, struct buf *out)
 {
-	int r = 0;
+	int r = buf_append(out, &(uint64_t){htobe64(frontier->size)}, SIZE_BYTES);
 
-	for (int shift = 56; shift >= 0 && r == 0; shift -= 8)
-		r = buf_append_byte(out, (char)(uint8_t)(frontier->size >> shift));
 	for (size_t level = TREE_LEVELS; level-- > 0 && r == 0;) {
 		if (frontier->size >> level & 1)
 			r = buf_append(out, frontier->nodes[level].bytes, HASH_SIZE);
@@ -98,14 +94,13 @@ int tree_frontier_write(const struct tree_frontier *frontier, struct buf *out)
 
 bool tree_frontier_read(struct str bytes, struct tree_frontier *out_frontier)
 {
-	uint64_t size = 0;
+	uint64_t size;
 	const char *at;
 
 	if (bytes.len < SIZE_BYTES)
 		return false;
 	at = bytes.at + SIZE_BYTES;
-	for (size_t i = 0; i < SIZE_BYTES; i++)
-		size = size << 8 | (uint8_t)bytes.at[i];
+	size = bytes_to_u64((const uint8_t *)bytes.at);
 	if (size > TREE_SIZE_MAX ||
 	    bytes.len != SIZE_BYTES + (size_t)__builtin_popcountll(size) * HASH_SIZE)
 		return false;
@@ -230,32 +225,6 @@ int tree_prove_consistency(const struct tree_nodes *nodes, uint64_t old_size, ui
 	return r;
 }
 
-bool tree_inclusion_holds(const struct tree_proof *proof, uint64_t index, uint64_t size,
-			  const struct hash *leaf, const struct hash *root)
-{
-	uint64_t at = index, last = size - 1;
-	struct hash node = *leaf;
-
-	if (index >= size || size > TREE_SIZE_MAX || proof->count > TREE_PROOF_MAX)
-		return false;
-	for (size_t i = 0; i < proof->count; i++) {
-		if (last == 0)
-			return false; /* longer than the way */
-		if (at & 1 || at == last) {
-			tree_hash_node(&proof->hashes[i], &node, &node);
-			while (!(at & 1) && at != 0) {
-				at >>= 1;
-				last >>= 1;
-			}
-		} else {
-			tree_hash_node(&node, &proof->hashes[i], &node);
-		}
-		at >>= 1;
-		last >>= 1;
-	}
-	return last == 0 && hash_equal(&node, root);
-}
-
 /* Up from a part that both trees have, building both roots. */
 static bool climb(const struct tree_proof *proof, size_t next, uint64_t at, uint64_t last,
 		  struct hash *old_node, struct hash *new_node)
@@ -264,9 +233,10 @@ static bool climb(const struct tree_proof *proof, size_t next, uint64_t at, uint
 		const struct hash *hash = &proof->hashes[next];
 
 		if (last == 0)
-			return false;
+			return false; /* longer than the way */
 		if (at & 1 || at == last) {
-			tree_hash_node(hash, old_node, old_node);
+			if (old_node)
+				tree_hash_node(hash, old_node, old_node);
 			tree_hash_node(hash, new_node, new_node);
 			while (!(at & 1) && at != 0) {
 				at >>= 1;
@@ -279,6 +249,16 @@ static bool climb(const struct tree_proof *proof, size_t next, uint64_t at, uint
 		last >>= 1;
 	}
 	return last == 0;
+}
+
+/* The way up from a leaf is that from a part, without an old root to build. */
+bool tree_inclusion_holds(const struct tree_proof *proof, uint64_t index, uint64_t size,
+			  const struct hash *leaf, const struct hash *root)
+{
+	struct hash node = *leaf;
+
+	return index < size && size <= TREE_SIZE_MAX && proof->count <= TREE_PROOF_MAX &&
+	       climb(proof, 0, index, size - 1, NULL, &node) && hash_equal(&node, root);
 }
 
 bool tree_consistency_holds(const struct tree_proof *proof, uint64_t old_size, uint64_t size,

@@ -6,7 +6,7 @@
 
 #include <sodium.h>
 
-enum { ITEM_FIELDS = 4, ITEM_MEMORY = 8 << 20, NONCE_TAIL = 8, TIME_TEXT = 25 };
+enum { ITEM_FIELDS = 4, ITEM_MEMORY = 8 << 20, NONCE_TAIL = 8 };
 
 static bool commits_to(const struct json_value *entry, const struct hash *digest)
 {
@@ -19,34 +19,28 @@ static bool commits_to(const struct json_value *entry, const struct hash *digest
 static void write_summary(const struct json_value *entry, struct str summary,
 			  const struct hash *salt, struct json_writer *json)
 {
-	char hex[2 * HASH_SIZE];
 	struct hash digest;
 
 	if (!summary.len || !json_member(entry, STR("summary_digest")) ||
 	    !summary_commit(salt, summary, &digest) || !commits_to(entry, &digest))
 		return;
-	hex_write(salt->bytes, HASH_SIZE, hex);
-	json_name(json, "summary");
-	json_raw(json, summary);
-	json_pair(json, "salt", str_of(hex, sizeof(hex)));
+	json_put_raw(json, "summary", summary);
+	json_put_hex(json, "salt", salt->bytes, HASH_SIZE);
 }
 
 int evidence_write(struct prover *prover, const struct audit_record *entry, struct str summary,
 		   const struct hash *salt, struct json_writer *json)
 {
 	uint8_t subkey[ENTRY_KEY_SIZE];
-	char hex[2 * sizeof(subkey)];
 	[[gnu::cleanup(buf_fini)]] struct buf proof = {.max = PROOF_SIZE_MAX};
 	int r;
 
 	r = prover_write(prover, entry->entry.seq, entry->bytes, &proof);
 	crypto_core_hchacha20(subkey, entry->entry.nonce, entry->key->secret, NULL);
-	hex_write(subkey, sizeof(subkey), hex);
 	json_open_object(json);
-	json_name(json, "entry");
-	json_raw(json, entry->text);
+	json_put_raw(json, "entry", entry->text);
 	json_put_time(json, "time", (int64_t)entry->entry.time_ms);
-	json_pair(json, "key", str_of(hex, sizeof(hex)));
+	json_put_hex(json, "key", subkey, sizeof(subkey));
 	json_pair(json, "proof", buf_str(&proof));
 	write_summary(entry->value, summary, salt, json);
 	json_close_object(json);
@@ -71,7 +65,7 @@ static const char *check_fields(const struct json_value *item, struct str bytes,
 {
 	const struct json_value *claimed = json_member(item, STR("entry"));
 	uint8_t subkey[ENTRY_KEY_SIZE], nonce[crypto_aead_chacha20poly1305_ietf_NPUBBYTES] = {0};
-	char *plain = arena_alloc(mem, entry->payload.len), time[TIME_TEXT];
+	char *plain = arena_alloc(mem, entry->payload.len);
 	struct json_value *actual;
 	struct str a, b;
 
@@ -83,8 +77,8 @@ static const char *check_fields(const struct json_value *item, struct str bytes,
 						      entry->payload.len, (const uint8_t *)bytes.at,
 						      ENTRY_HEAD_SIZE, nonce, subkey) != 0)
 		return "its key does not decrypt the logged entry";
-	time_format((int64_t)entry->time_ms, time);
-	if (!str_equal(json_member_str(item, "time"), str_from(time)))
+	if (!str_equal(json_member_str(item, "time"),
+		       str_from(FORMAT_TIME((int64_t)entry->time_ms))))
 		return "its time is not that of the logged entry";
 	if (!(actual = json_parse(str_of(plain, entry->payload.len - ENTRY_TAG_SIZE), mem)) ||
 	    json_canonical_str(actual, mem, &a) != 0 || json_canonical_str(claimed, mem, &b) != 0 ||
@@ -130,7 +124,6 @@ enum proof_verdict evidence_check(struct str file, const struct note_verifier *k
 	enum proof_verdict verdict = PROOF_MALFORMED;
 	struct json_value *root, *items = NULL;
 	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = 4 * (size_t)EVIDENCE_SIZE_MAX};
-	struct arena item_mem;
 	uint64_t next = 0;
 
 	report->count = 0;
@@ -140,10 +133,9 @@ enum proof_verdict evidence_check(struct str file, const struct note_verifier *k
 	for (; items && items->type == JSON_ARRAY && report->count < items->array.count;
 	     report->count++) {
 		const struct json_value *item = items->array.items[report->count];
+		[[gnu::cleanup(arena_fini)]] struct arena item_mem = {.ceiling = ITEM_MEMORY};
 
-		arena_init(&item_mem, ITEM_MEMORY);
 		verdict = check_item(item, key, &item_mem, &next, &report->why);
-		arena_fini(&item_mem);
 		if (verdict != PROOF_HOLDS)
 			break;
 		if (report->on_item)

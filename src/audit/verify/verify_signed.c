@@ -307,26 +307,16 @@ static void begin_next_epoch(struct walk *walk)
 	epoch->has_next = epoch->next_is_known = epoch->is_sealed = false;
 }
 
-static bool read_integer(const struct json_value *object, const char *name, uint64_t *out_number)
-{
-	int64_t number = json_member_integer(object, name, -1);
-
-	if (number >= 0)
-		*out_number = (uint64_t)number;
-	return number >= 0;
-}
-
 /* It may allow that entries before it are gone. One that cannot be read allows nothing. */
 static int meet_erased(struct walk *walk, const struct entry *entry)
 {
-	struct walk_gap allowed = {.seq = walk->frontier.size};
-	struct json_value *object;
-	struct json_error error;
+	const struct json_value *object = json_parse(entry->payload, &walk->mem);
+	int64_t from = json_member_integer(object, "pruned_from", -1);
+	int64_t to = json_member_integer(object, "pruned_to", -1);
+	const struct walk_gap allowed = {(uint64_t)from, (uint64_t)to, walk->frontier.size};
 
 	walk->report->erased++;
-	if (json_read(entry->payload, &json_limits_default, &walk->mem, &object, &error) != 0 ||
-	    object->type != JSON_OBJECT || !read_integer(object, "pruned_from", &allowed.from) ||
-	    !read_integer(object, "pruned_to", &allowed.to) || allowed.to > allowed.seq)
+	if (from < 0 || to < 0 || allowed.to > allowed.seq)
 		return 0;
 	return walk_note_gap(&walk->allowed, &walk->allowed_count, allowed);
 }
@@ -341,10 +331,8 @@ void walk_meet_pruned(struct walk *walk)
 int walk_meet_entry(struct walk *walk, const struct entry *entry)
 {
 	uint64_t seq = walk->frontier.size;
-	int r = 0;
 
-	if (walk->epoch.is_sealed)
-		begin_next_epoch(walk);
+	walk_meet_pruned(walk); /* the epoch follows from the place alone */
 	if (entry->epoch != walk->epoch.number)
 		walk_blame(walk, seq, seq,
 			   "an entry's epoch does not match its position between epoch seals");
@@ -354,7 +342,6 @@ int walk_meet_entry(struct walk *walk, const struct entry *entry)
 	else if (entry->type == ENTRY_SEAL)
 		meet_seal(walk, entry);
 	else if (entry->type == ENTRY_KEY_ERASED)
-		r = meet_erased(walk, entry);
-	walk->report->epochs = (uint64_t)walk->epoch.number + 1;
-	return r;
+		return meet_erased(walk, entry);
+	return 0;
 }
