@@ -1,6 +1,7 @@
 /* Creating and locking the data directory. */
 #include "store/directory.h"
 
+#include "audit/format/note.h"
 #include "base/directory.h"
 #include "base/err.h"
 #include "base/file_owner.h"
@@ -150,6 +151,20 @@ void store_log_created(struct log *log)
 		 "created an empty store, which knows no earlier write; if this gateway had a "
 		 "store, "
 		 "stop it, and check its data and store settings or restore a backup");
+}
+
+void store_log_audit(struct log *log, const struct note_verifier *first, uint32_t epoch,
+		     uint64_t entries)
+{
+	char key[NOTE_KEY_MAX];
+	struct log_line line;
+
+	note_verifier_write(first, key);
+	log_begin(&line, log, LOG_INFO, "audit_log");
+	log_text(&line, "verifier_key", key);
+	log_int(&line, "epoch", epoch);
+	log_int(&line, "entries", (int64_t)entries);
+	log_end(&line);
 }
 
 void store_log_migration(struct log *log, int schema, int percent)

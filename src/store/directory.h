@@ -3,8 +3,10 @@
 #define STORE_DIRECTORY_H
 
 #include <stddef.h>
+#include <stdint.h>
 
 struct log;
+struct note_verifier;
 
 /* Whether the directory or its lock belongs to neither this user nor root, who owns volumes. */
 bool store_is_another_users(const char *path);
@@ -17,6 +19,10 @@ bool store_is_another_users(const char *path);
 
 /* Warns that the store is new, because a retry of an earlier write would be sent again. */
 void store_log_created(struct log *log);
+
+/* Logs the open audit log, with the key of its first epoch, which vouches for all others. */
+void store_log_audit(struct log *log, const struct note_verifier *first, uint32_t epoch,
+		     uint64_t entries);
 
 /* Logs the progress of a migration to `schema`. 100 ends it. */
 void store_log_migration(struct log *log, int schema, int percent);

@@ -23,7 +23,11 @@ enum { KEY_SIZE = 32 };
 static_assert((int)KEY_SIZE == (int)NOTE_SEED_SIZE && (int)KEY_SIZE == (int)ENTRY_KEY_SIZE,
 	      "both keys have one size");
 
-enum { KEY_NAME_MAX = 40, SEALED_SIZE = KEY_SIZE + VAULT_OVERHEAD, UNSEAL_MEMORY = 1024 };
+enum {
+	KEY_NAME_MAX = 40,
+	SEALED_SIZE = KEY_SIZE + VAULT_OVERHEAD,
+	UNSEAL_MEMORY = 2 * NOTE_KEY_MAX
+};
 
 enum key_kind { KEY_SEED, KEY_DATA, KEY_PUBLIC };
 
@@ -104,24 +108,17 @@ static struct vault_place place_of(const char *name)
 	return (struct vault_place){"audit key", 0, str_from(name)};
 }
 
-static const char *unseal(struct vault *vault, const char *name, struct str sealed,
-			  uint8_t out[KEY_SIZE])
+bool audit_key_unseal(struct vault *vault, struct vault_place place, struct str sealed, void *out,
+		      size_t size)
 {
-	struct arena mem;
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = UNSEAL_MEMORY};
 	struct str plain;
-	int r;
 
-	if (!vault)
-		return "is encrypted, but vault.json is missing from its directory: restore that "
-		       "from a backup";
-	arena_init(&mem, UNSEAL_MEMORY);
-	r = vault_unseal(vault, place_of(name), sealed, &mem, &plain);
-	if (r == 0) {
-		memcpy(out, plain.at, KEY_SIZE);
-		explicit_bzero((char *)(uintptr_t)plain.at, KEY_SIZE);
-	}
-	arena_fini(&mem);
-	return r == 0 ? NULL : "cannot be decrypted with this vault: restore both from a backup";
+	if (vault_unseal(vault, place, sealed, &mem, &plain) != 0)
+		return false;
+	memcpy(out, plain.at, plain.len < size ? plain.len : size);
+	explicit_bzero((char *)plain.at, plain.len);
+	return true;
 }
 
 static int read_key(const char *folder, struct vault *vault, enum key_kind kind, uint32_t epoch,
@@ -135,10 +132,14 @@ static int read_key(const char *folder, struct vault *vault, enum key_kind kind,
 
 	name_key(kind, epoch, name);
 	r = read_file(folder, name, bytes, &size, why, why_size);
-	if (r == 0 && size == SEALED_SIZE)
-		fault = unseal(vault, name, str_of((const char *)bytes, size), out);
-	else if (r == 0)
+	if (r == 0 && size == KEY_SIZE)
 		memcpy(out, bytes, KEY_SIZE);
+	else if (r == 0 && !vault)
+		fault = "is encrypted, but vault.json is missing from its directory: restore that "
+			"from a backup";
+	else if (r == 0 && !audit_key_unseal(vault, place_of(name),
+					     str_of((const char *)bytes, size), out, KEY_SIZE))
+		fault = "cannot be decrypted with this vault: restore both from a backup";
 	sodium_memzero(bytes, sizeof(bytes));
 	return fault ? refuse(why, why_size, folder, name, fault) : r;
 }
@@ -171,14 +172,6 @@ int audit_seed_read(const char *folder, struct vault *vault, uint32_t epoch,
 		    uint8_t out_seed[NOTE_SEED_SIZE], char *why, size_t why_size)
 {
 	return read_key(folder, vault, KEY_SEED, epoch, out_seed, why, why_size);
-}
-
-int audit_keys_read(const char *folder, struct vault *vault, uint32_t epoch,
-		    struct audit_keys *out_keys, char *why, size_t why_size)
-{
-	int r = audit_data_key_read(folder, vault, epoch, &out_keys->data, why, why_size);
-
-	return r == 0 ? audit_seed_read(folder, vault, epoch, out_keys->seed, why, why_size) : r;
 }
 
 /* Put a key into its file, sealed where there is a vault. */

@@ -34,18 +34,19 @@ struct audit_keys {
 };
 
 /*
- * Read both keys of an epoch. Where `vault` is NULL only what is in clear. 0; KEYS_ABSENT, `why`
- * says which file is missing; FAIL_CONFIG, `why` says what is wrong with which file and how to mend
- * it.
+ * Read the data key of an epoch, or its seed. Where `vault` is NULL only what is in clear. 0;
+ * KEYS_ABSENT, `why` says which file is missing; FAIL_CONFIG, `why` says what is wrong with which
+ * file and how to mend it.
  */
-int audit_keys_read(const char *folder, struct vault *vault, uint32_t epoch,
-		    struct audit_keys *out_keys, char *why, size_t why_size);
-
-/* The data key alone, for whoever reads entries; or the seed. As audit_keys_read(). */
 int audit_data_key_read(const char *folder, struct vault *vault, uint32_t epoch,
 			struct entry_key *out_key, char *why, size_t why_size);
 int audit_seed_read(const char *folder, struct vault *vault, uint32_t epoch,
 		    uint8_t out_seed[NOTE_SEED_SIZE], char *why, size_t why_size);
+
+/* Decrypt at most `size` bytes of a key into `out`, and leave no other copy. False: it does not
+ * open. */
+bool audit_key_unseal(struct vault *vault, struct vault_place place, struct str sealed, void *out,
+		      size_t size);
 
 /* Seal those of an epoch that are in clear. 0; FAIL_CONFIG and `why`. */
 int audit_keys_seal(const char *folder, struct vault *vault, uint32_t epoch, char *why,

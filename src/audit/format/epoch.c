@@ -9,50 +9,33 @@
 static const struct str certificate_line = {"counterfoil/epoch-certificate/1", 31};
 static const struct str seal_line = {"counterfoil/epoch-seal/1", 24};
 
-static int write_note(const char *member, struct str first_line, const struct epoch_note *said,
-		      const char *last_line, const struct note_signer *signer, struct buf *out)
+int epoch_note_write(enum entry_type type, const struct epoch_note *said,
+		     const struct note_signer *signer, struct buf *out)
 {
-	char root[CHECKPOINT_HASH_TEXT + 1];
+	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = EPOCH_NOTE_MAX};
+	[[gnu::cleanup(buf_fini)]] struct buf note = {.max = EPOCH_NOTE_MAX};
+	char root[CHECKPOINT_HASH_TEXT + 1], last_line[NOTE_KEY_MAX];
+	bool is_seal = type == ENTRY_SEAL;
 	struct json_writer json;
-	struct buf text, note;
 	int r;
 
-	buf_init(&text, EPOCH_NOTE_MAX);
-	buf_init(&note, EPOCH_NOTE_MAX);
+	if (is_seal)
+		snprintf(last_line, sizeof(last_line), "%llu", (unsigned long long)said->first_seq);
+	else
+		note_verifier_write(&said->next, last_line);
 	checkpoint_hash_write(&said->root, root);
-	r = buf_printf(&text, "%.*s\n%s\n%u\n%llu\n%s\n%s\n", STR_ARG(first_line),
-		       signer->verifier.name, said->epoch, (unsigned long long)said->seq, root,
-		       last_line);
+	r = buf_printf(&text, "%s\n%s\n%u\n%llu\n%s\n%s\n",
+		       is_seal ? seal_line.at : certificate_line.at, signer->verifier.name,
+		       said->epoch, (unsigned long long)said->seq, root, last_line);
 	if (r == 0)
 		r = note_sign(buf_str(&text), signer, &note);
-	if (r == 0) {
-		json_writer_init(&json, out);
-		json_open_object(&json);
-		json_pair(&json, member, buf_str(&note));
-		json_close_object(&json);
-		r = buf_append(out, NULL, 0); /* what became of the whole */
-	}
-	buf_fini(&note);
-	buf_fini(&text);
-	return r;
-}
-
-int epoch_certificate_write(const struct epoch_note *said, const struct note_signer *signer,
-			    struct buf *out)
-{
-	char next[NOTE_KEY_MAX];
-
-	note_verifier_write(&said->next, next);
-	return write_note("certificate", certificate_line, said, next, signer, out);
-}
-
-int epoch_seal_write(const struct epoch_note *said, const struct note_signer *signer,
-		     struct buf *out)
-{
-	char first[24];
-
-	snprintf(first, sizeof(first), "%llu", (unsigned long long)said->first_seq);
-	return write_note("seal", seal_line, said, first, signer, out);
+	if (r != 0)
+		return r;
+	json_writer_init(&json, out);
+	json_open_object(&json);
+	json_pair(&json, is_seal ? "seal" : "certificate", buf_str(&note));
+	json_close_object(&json);
+	return buf_append(out, NULL, 0); /* what became of the whole */
 }
 
 /* The note in the only member of the object. */
@@ -109,19 +92,27 @@ bool epoch_seal_read(struct str payload, struct str origin, struct arena *mem,
 	       checkpoint_number_read(last, &out_said->first_seq);
 }
 
-void epoch_event_write(const char *event, uint32_t epoch, struct str by, struct str why,
-		       struct buf *text)
+/* Replaces `text` with the start of a payload. */
+static struct json_writer begin_payload(const char *event, struct buf *text)
 {
 	struct json_writer json;
-	char subject[24];
 
-	snprintf(subject, sizeof(subject), "epoch %u", (unsigned)epoch);
 	buf_clear(text);
 	json_writer_init(&json, text);
 	json_open_object(&json);
 	json_put_array(&json, "events");
 	json_text(&json, event);
 	json_close_array(&json);
+	return json;
+}
+
+void epoch_event_write(const char *event, uint32_t epoch, struct str by, struct str why,
+		       struct buf *text)
+{
+	struct json_writer json = begin_payload(event, text);
+	char subject[24];
+
+	snprintf(subject, sizeof(subject), "epoch %u", (unsigned)epoch);
 	json_put_c_text(&json, "subject", subject);
 	json_pair(&json, "by", by.len ? by : STR("gate"));
 	if (why.len)
@@ -132,20 +123,11 @@ void epoch_event_write(const char *event, uint32_t epoch, struct str by, struct 
 void epoch_erasure_write(uint32_t epoch, const struct entry_key *key, const int64_t *range,
 			 struct buf *text)
 {
-	char hex[2 * HASH_SIZE];
-	struct json_writer json;
+	struct json_writer json = begin_payload("key_erased", text);
 
-	buf_clear(text);
-	json_writer_init(&json, text);
-	json_open_object(&json);
-	json_put_array(&json, "events");
-	json_text(&json, "key_erased");
-	json_close_array(&json);
 	json_put_integer(&json, "erased_epoch", epoch);
-	if (key) {
-		hex_write(key->commitment.bytes, HASH_SIZE, hex);
-		json_pair(&json, "commitment", str_of(hex, sizeof(hex)));
-	}
+	if (key)
+		json_put_hex(&json, "commitment", key->commitment.bytes, HASH_SIZE);
 	if (range) {
 		json_put_integer(&json, "pruned_from", range[0]);
 		json_put_integer(&json, "pruned_to", range[1]);

@@ -51,11 +51,9 @@ struct epoch_note {
 	struct note note;	   /* to check its signature; filled by reading */
 };
 
-/* Append the payload of an entry. The origin is the signer's name. As buf_append(). */
-int epoch_certificate_write(const struct epoch_note *said, const struct note_signer *signer,
-			    struct buf *out);
-int epoch_seal_write(const struct epoch_note *said, const struct note_signer *signer,
-		     struct buf *out);
+/* Append the payload of a certificate or seal. The origin is the signer's name. As buf_append(). */
+int epoch_note_write(enum entry_type type, const struct epoch_note *said,
+		     const struct note_signer *signer, struct buf *out);
 
 /* Replace `text` with the payload that says who (empty: the gateway) changed an epoch, and why. */
 void epoch_event_write(const char *event, uint32_t epoch, struct str by, struct str why,

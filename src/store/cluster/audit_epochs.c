@@ -58,21 +58,12 @@ static bool shared_folder(const struct shared_audit *audit, const struct audit_e
 static int unseal(struct shared_audit *audit, struct vault_place place, struct str sealed,
 		  void *out, size_t size)
 {
-	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = 2 * (size_t)SEALED_MAX};
-	struct str plain;
-	int r;
-
-	r = vault_unseal(audit->cluster->vault, place, sealed, &mem, &plain);
-	if (r == 0) {
-		memcpy(out, plain.at, plain.len < size ? plain.len : size);
-		sodium_memzero((char *)plain.at, plain.len);
-	}
-	if (r != 0)
-		return audit_refuse(audit,
-				    "tampered: audit epoch %" PRId64
-				    " was modified in the database; restore it from a backup",
-				    place.number);
-	return 0;
+	if (audit_key_unseal(audit->cluster->vault, place, sealed, out, size))
+		return 0;
+	return audit_refuse(audit,
+			    "tampered: audit epoch %" PRId64
+			    " was modified in the database; restore it from a backup",
+			    place.number);
 }
 
 static int read_keys(struct shared_audit *audit, const struct audit_epoch *epoch,
@@ -320,8 +311,7 @@ static void add_note(struct shared_audit *audit, enum entry_type type,
 				  .first_seq = audit->epochs[audit->epoch].first};
 
 	tip_root(&audit->draft.tip, &note.root);
-	if ((type == ENTRY_SEAL ? epoch_seal_write : epoch_certificate_write)(
-		    &note, &audit->signer, &audit->draft.text) != 0)
+	if (epoch_note_write(type, &note, &audit->signer, &audit->draft.text) != 0)
 		audit->draft.failure = FAIL_MEMORY;
 	add_text(audit, type);
 }

@@ -10,6 +10,7 @@
 
 #include "base/err.h"
 #include "base/lease.h"
+#include "store/directory.h"
 
 #include <sodium.h>
 #include <stdarg.h>
@@ -302,19 +303,6 @@ static int poll_audit(struct poller *poller)
 	return audit->db.link ? POLL_MS : RETRY_MS;
 }
 
-static void log_verifier(const struct shared_audit *audit)
-{
-	char key[NOTE_KEY_MAX];
-	struct log_line line;
-
-	note_verifier_write(&audit->epochs[0].verifier, key);
-	log_begin(&line, audit->cluster->options.log, LOG_INFO, "audit_log");
-	log_text(&line, "verifier_key", key);
-	log_int(&line, "epoch", audit->epoch);
-	log_int(&line, "entries", (int64_t)audit->tip.frontier.size);
-	log_end(&line);
-}
-
 static int join_log(struct shared_audit *audit)
 {
 	struct str origin = audit->cluster->options.audit.origin;
@@ -359,7 +347,8 @@ int shared_audit_open(struct cluster *cluster, char *why, size_t why_size)
 	}
 	audit->is_open = true;
 	report(audit, 0);
-	log_verifier(audit);
+	store_log_audit(cluster->options.log, &audit->epochs[0].verifier, audit->epoch,
+			audit->tip.frontier.size);
 	return 0;
 }
 

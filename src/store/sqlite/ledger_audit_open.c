@@ -13,6 +13,7 @@
 #include "store/sqlite/ledger.h"
 
 #include "base/err.h"
+#include "store/directory.h"
 
 #include <inttypes.h>
 #include <sodium.h>
@@ -98,24 +99,6 @@ static int take_keys(struct sqlite_ledger *ledger, char *why, size_t why_size)
 	for (uint32_t i = 0; r == 0 && ledger->base.vault && i <= audit->now.number; i++)
 		r = audit_keys_seal(audit->keys_path, ledger->base.vault, i, why, why_size);
 	return r == 0 ? 0 : FAIL_STORE;
-}
-
-static void tell_key(struct sqlite_ledger *ledger)
-{
-	struct ledger_audit *audit = &ledger->audit;
-	char key[NOTE_KEY_MAX];
-	struct note_verifier first;
-	struct log_line line;
-
-	/* That of the first epoch, which vouches for all others. */
-	if (!audit_vkey_read(audit->keys_path, 0, &first))
-		first = audit->now.signer.verifier;
-	note_verifier_write(&first, key);
-	log_begin(&line, ledger->base.log, LOG_INFO, "audit_log");
-	log_text(&line, "verifier_key", key);
-	log_int(&line, "epoch", audit->now.number);
-	log_int(&line, "entries", (int64_t)ledger->audit.tip.frontier.size);
-	log_end(&line);
 }
 
 /* -- database and files ------------------------------------------------------------ */
@@ -276,6 +259,7 @@ int ledger_audit_open(struct sqlite_ledger *ledger, const struct store_audit *se
 {
 	static const struct store_audit none;
 	struct ledger_audit *audit = &ledger->audit;
+	struct note_verifier first;
 	int r = ledger_audit_reserve(audit);
 
 	if (r < 0) {
@@ -302,7 +286,9 @@ int ledger_audit_open(struct sqlite_ledger *ledger, const struct store_audit *se
 	audit->sealed_ms = env_monotonic_ms(ledger->base.env);
 	audit->now_before = audit->now;
 	audit->is_open = true;
-	tell_key(ledger);
+	if (!audit_vkey_read(audit->keys_path, 0, &first))
+		first = audit->now.signer.verifier;
+	store_log_audit(ledger->base.log, &first, audit->now.number, audit->tip.frontier.size);
 	return ledger_epoch_load(ledger);
 }
 

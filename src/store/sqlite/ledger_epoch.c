@@ -107,18 +107,8 @@ static int say_note(struct sqlite_ledger *ledger, enum entry_type type,
 
 	tip_root(&audit->tip, &said.root);
 	buf_clear(&audit->text);
-	r = type == ENTRY_CERTIFICATE
-		    ? epoch_certificate_write(&said, &audit->now.signer, &audit->text)
-		    : epoch_seal_write(&said, &audit->now.signer, &audit->text);
+	r = epoch_note_write(type, &said, &audit->now.signer, &audit->text);
 	return r == 0 ? ledger_audit_append(ledger, type) : r;
-}
-
-/* The range names what may be missing; {} where its entries stay. */
-static int say_erased(struct sqlite_ledger *ledger, uint32_t epoch, const struct entry_key *key,
-		      const int64_t *range)
-{
-	epoch_erasure_write(epoch, key, range, &ledger->audit.text);
-	return ledger_audit_append(ledger, ENTRY_KEY_ERASED);
 }
 
 /* -- the next epoch ---------------------------------------------------------------- */
@@ -127,9 +117,12 @@ int ledger_epoch_keys(struct sqlite_ledger *ledger, struct ledger_epoch *epoch, 
 		      size_t why_size)
 {
 	struct ledger_audit *audit = &ledger->audit;
-	int r = audit_keys_read(audit->keys_path, ledger->base.vault, epoch->number, &epoch->keys,
-				why, why_size);
+	int r = audit_data_key_read(audit->keys_path, ledger->base.vault, epoch->number,
+				    &epoch->keys.data, why, why_size);
 
+	if (r == 0)
+		r = audit_seed_read(audit->keys_path, ledger->base.vault, epoch->number,
+				    epoch->keys.seed, why, why_size);
 	if (r != 0)
 		return r;
 	require(note_signer_init(&epoch->signer, str_from(audit->origin), epoch->keys.seed));
@@ -225,9 +218,11 @@ static int erase(struct sqlite_ledger *ledger, struct store_command *command)
 	has_key = audit_data_key_read(audit->keys_path, ledger->base.vault, epoch, &key, why,
 				      sizeof(why)) == 0;
 	r = say_who(ledger, command, "audit_key_erased", epoch);
+	/* The range names the entries that may be missing. */
+	epoch_erasure_write(epoch, has_key ? &key : NULL, command->epoch.prunes ? range : NULL,
+			    &audit->text);
 	if (r == 0)
-		r = say_erased(ledger, epoch, has_key ? &key : NULL,
-			       command->epoch.prunes ? range : NULL);
+		r = ledger_audit_append(ledger, ENTRY_KEY_ERASED);
 	if (has_key)
 		entry_key_fini(&key);
 	if (r == 0)

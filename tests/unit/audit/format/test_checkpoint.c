@@ -304,7 +304,7 @@ static void test_certificates_and_seals(void **state)
 	said.next = witness.verifier;
 	arena_init(&mem, 1 << 20);
 	buf_init(&out, 1 << 16);
-	assert_int_equal(epoch_certificate_write(&said, &signer, &out), 0);
+	assert_int_equal(epoch_note_write(ENTRY_CERTIFICATE, &said, &signer, &out), 0);
 	assert_true(
 		epoch_certificate_read(buf_str(&out), str_from(signer.verifier.name), &mem, &got));
 	assert_int_equal(got.epoch, 7);
@@ -316,7 +316,7 @@ static void test_certificates_and_seals(void **state)
 	assert_false(epoch_seal_read(buf_str(&out), str_from(signer.verifier.name), &mem, &got));
 	assert_false(epoch_certificate_read(buf_str(&out), STR("another"), &mem, &got));
 	buf_clear(&out);
-	assert_int_equal(epoch_seal_write(&said, &signer, &out), 0);
+	assert_int_equal(epoch_note_write(ENTRY_SEAL, &said, &signer, &out), 0);
 	assert_true(epoch_seal_read(buf_str(&out), str_from(signer.verifier.name), &mem, &got));
 	assert_int_equal(got.first_seq, 1000);
 	assert_int_equal(note_check(&got.note, &signer.verifier, 1, &who), NOTE_GOOD);

@@ -211,10 +211,8 @@ static void end_with(struct test_log *log, enum entry_type type)
 	if (log->model)
 		(void)buf_append_str(
 			&out, str_from_index(buf_str(&log->model->entries[seq]), ENTRY_HEAD_SIZE));
-	else if (type == ENTRY_CERTIFICATE)
-		assert_int_equal(epoch_certificate_write(&said, signer, &out), 0);
 	else
-		assert_int_equal(epoch_seal_write(&said, signer, &out), 0);
+		assert_int_equal(epoch_note_write(type, &said, signer, &out), 0);
 	log_append(log, type, buf_str(&out));
 	buf_fini(&out);
 }
