@@ -28,7 +28,8 @@ static struct jwks_stamp stamp_of(const struct stat *status)
 int jwks_read_file(const char *path, struct jwks **out_set, struct jwks_stamp *out_stamp,
 		   char why[JWKS_WHY_MAX])
 {
-	int file = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK); /* nor does a pipe hold us up */
+	/* Nor does a pipe hold us up. */
+	[[gnu::cleanup(file_close)]] int file = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 	struct stat status;
 	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = JWKS_BYTES_MAX};
 	int r = JWKS_REFUSED;
@@ -45,13 +46,8 @@ int jwks_read_file(const char *path, struct jwks **out_set, struct jwks_stamp *o
 			snprintf(why, JWKS_WHY_MAX, "it is larger than %d bytes", JWKS_BYTES_MAX);
 		else if (r != 0)
 			snprintf(why, JWKS_WHY_MAX, "it cannot be read: %s", strerror(errno));
-		r = r == 0 ? 0 : JWKS_REFUSED;
 	}
-	if (file >= 0)
-		close(file);
-	if (r == 0)
-		r = jwks_read(buf_str(&text), out_set, why);
-	return r;
+	return r == 0 ? jwks_read(buf_str(&text), out_set, why) : JWKS_REFUSED;
 }
 
 bool jwks_file_has_changed(const char *path, const struct jwks_stamp *stamp)

@@ -1,6 +1,7 @@
 /* Creating a directory for data that must survive a power failure. */
 #include "base/directory.h"
 
+#include "base/file_io.h"
 #include "base/file_owner.h"
 
 #include <errno.h>
@@ -14,7 +15,7 @@
 static int sync_parent(const char *path, int made)
 {
 	char parent[PATH_MAX + sizeof("/..")];
-	int fd, error;
+	[[gnu::cleanup(file_close)]] int fd = -1;
 
 	if (made != 0)
 		return errno == EEXIST ? 0 : -1;
@@ -22,10 +23,8 @@ static int sync_parent(const char *path, int made)
 	fd = open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (fd < 0) /* a parent may be writable but not readable */
 		return errno == EACCES ? 0 : -1;
-	error = fsync(fd) == 0 ? 0 : errno;
-	close(fd);
-	errno = error;
-	return error && error != EINVAL ? -1 : 0; /* some file systems cannot sync a directory */
+	/* Some file systems cannot sync a directory. */
+	return fsync(fd) == 0 || errno == EINVAL ? 0 : -1;
 }
 
 int directory_create(const char *path)

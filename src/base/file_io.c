@@ -42,3 +42,12 @@ bool file_write_all(int fd, struct str bytes)
 	}
 	return true;
 }
+
+void file_close(const int *fd)
+{
+	int error = errno;
+
+	if (*fd >= 0)
+		close(*fd);
+	errno = error;
+}

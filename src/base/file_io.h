@@ -16,4 +16,7 @@
 /* False: see errno. */
 [[nodiscard]] bool file_write_all(int fd, struct str bytes);
 
+/* For [[gnu::cleanup]]: closes *fd unless it is negative, and keeps errno. */
+void file_close(const int *fd);
+
 #endif

@@ -4,6 +4,7 @@
 #include "audit/format/note.h"
 #include "base/directory.h"
 #include "base/err.h"
+#include "base/file_io.h"
 #include "base/file_owner.h"
 #include "base/log.h"
 #include "base/permissions.h"
@@ -118,7 +119,7 @@ static bool is_empty(DIR *listing)
 static void hide_from_git(const char *path)
 {
 	DIR *listing = opendir(path);
-	int fd = -1;
+	[[gnu::cleanup(file_close)]] int fd = -1;
 
 	if (!listing)
 		return;
@@ -127,8 +128,6 @@ static void hide_from_git(const char *path)
 				     O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (fd >= 0 && write(fd, "*\n", 2) != 2)
 		unlinkat(dirfd(listing), ".gitignore", 0);
-	if (fd >= 0)
-		close(fd);
 	closedir(listing);
 }
 

@@ -5,6 +5,7 @@
 #include "store/owner.h"
 
 #include "base/err.h"
+#include "base/file_io.h"
 #include "base/file_owner.h"
 #include "base/list.h"
 #include "base/log.h"
@@ -45,12 +46,10 @@ struct store_owner {
 /* Opens the file each time, so that a network file system revalidates it. */
 static bool read_file(int directory, const char *name, void *out, size_t size)
 {
-	int fd = openat(directory, name, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-	bool is_read = fd >= 0 && read(fd, out, size) >= 0;
+	[[gnu::cleanup(file_close)]] int fd =
+		openat(directory, name, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 
-	if (fd >= 0)
-		close(fd);
-	return is_read;
+	return fd >= 0 && read(fd, out, size) >= 0;
 }
 
 static struct record describe_self(int directory)

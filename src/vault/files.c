@@ -63,29 +63,13 @@ int files_open_folder(const char *folder, bool may_make, const struct reason *wh
 	return reason_put(why, "%s %s", folder, problem);
 }
 
-static int judge(int fd, const struct stat *facts, const char *shown, const struct reason *why)
-{
-	const char *problem = S_ISREG(facts->st_mode)
-				      ? permissions_check(fd, shown, PERMISSIONS_PRIVATE)
-				      : "is not a regular file: replace it with the correct file";
-
-	return problem ? reason_put(why, "%s %s", shown, problem) : 0;
-}
-
-static int read_all(int fd, const char *shown, struct buf *out, const struct reason *why)
-{
-	int r = file_read_all(fd, out);
-
-	if (r == FAIL_IO)
-		return refuse_errno(why, shown, errno);
-	return r ? reason_put(why, "%s is too long: replace it with the correct file", shown) : 0;
-}
-
 int files_read(int folder, const char *name, const char *shown, struct buf *out,
 	       const struct reason *why)
 {
 	int links = folder == AT_FDCWD ? 0 : O_NOFOLLOW;
-	int fd = openat(folder, name, O_RDONLY | O_CLOEXEC | O_NONBLOCK | links);
+	[[gnu::cleanup(file_close)]] int fd =
+		openat(folder, name, O_RDONLY | O_CLOEXEC | O_NONBLOCK | links);
+	const char *problem;
 	struct stat facts;
 	int r;
 
@@ -93,14 +77,17 @@ int files_read(int folder, const char *name, const char *shown, struct buf *out,
 		reason_put(why, "%s is missing", shown);
 		return FILES_ABSENT;
 	}
-	if (fd < 0)
+	if (fd < 0 || fstat(fd, &facts) != 0)
 		return refuse_errno(why, shown, errno);
-	r = fstat(fd, &facts) == 0 ? judge(fd, &facts, shown, why)
-				   : refuse_errno(why, shown, errno);
-	if (r == 0)
-		r = read_all(fd, shown, out, why);
-	close(fd);
-	return r;
+	problem = S_ISREG(facts.st_mode)
+			  ? permissions_check(fd, shown, PERMISSIONS_PRIVATE)
+			  : "is not a regular file: replace it with the correct file";
+	if (problem)
+		return reason_put(why, "%s %s", shown, problem);
+	r = file_read_all(fd, out);
+	if (r == FAIL_IO)
+		return refuse_errno(why, shown, errno);
+	return r ? reason_put(why, "%s is too long: replace it with the correct file", shown) : 0;
 }
 
 /* Under a name that is this process's own: 0 and the file is whole and durable; else errno. */

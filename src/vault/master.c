@@ -114,18 +114,15 @@ static int derive(struct str text, const char *shown, const struct box *box,
 static int read_file(int fd, const char *name, const char *shown, const struct box *box,
 		     uint8_t out[VAULT_SECRET_SIZE], const struct reason *why)
 {
-	struct buf text;
+	[[gnu::cleanup(buf_fini_wiped)]] struct buf text = {.max = MASTER_TEXT_MAX};
 	int r;
 
-	buf_init(&text, MASTER_TEXT_MAX);
 	if (!buf_reserve(&text, MASTER_TEXT_MAX)) /* so that no growing leaves a copy behind */
 		return fail(FAIL_MEMORY);
 	r = files_read(fd, name, shown, &text, why);
 	if (r == 0)
 		r = box ? derive(buf_str(&text), shown, box, out, why)
 			: key_of(buf_str(&text), shown, out, why);
-	sodium_memzero(text.memory, text.capacity);
-	buf_fini(&text);
 	return r;
 }
 

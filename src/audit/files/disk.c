@@ -104,11 +104,8 @@ void disk_group_drop(struct disk_group *group, int folder)
 
 int disk_sync_parent(int folder)
 {
-	int parent = openat(folder, "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC), r;
+	[[gnu::cleanup(file_close)]] int parent =
+		openat(folder, "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
-	if (parent < 0)
-		return FAIL_IO;
-	r = fsync(parent) == 0 ? 0 : FAIL_IO;
-	close(parent);
-	return r;
+	return parent >= 0 && fsync(parent) == 0 ? 0 : FAIL_IO;
 }

@@ -8,6 +8,7 @@
 
 #include "audit/files/disk.h"
 #include "base/err.h"
+#include "base/file_io.h"
 #include "base/file_owner.h"
 #include "base/permissions.h"
 
@@ -80,7 +81,7 @@ static int read_file(const char *folder, const char *name, uint8_t out[SEALED_SI
 	const char *fault;
 	char path[4096];
 	struct stat facts;
-	int fd, r = 0;
+	[[gnu::cleanup(file_close)]] int fd = -1;
 
 	if (snprintf(path, sizeof(path), "%s/%s", folder, name) >= (int)sizeof(path))
 		return refuse(why, why_size, folder, name, "has too long a name");
@@ -89,18 +90,13 @@ static int read_file(const char *folder, const char *name, uint8_t out[SEALED_SI
 		refuse(why, why_size, folder, name, "is missing");
 		return KEYS_ABSENT;
 	}
-	if (fd < 0)
+	if (fd < 0 || fstat(fd, &facts) != 0)
 		return refuse_errno(why, why_size, folder, name, errno);
-	if (fstat(fd, &facts) != 0)
-		r = refuse_errno(why, why_size, folder, name, errno);
-	fault = r == 0 ? look_at(fd, path, &facts) : NULL;
-	if (fault)
-		r = refuse(why, why_size, folder, name, fault);
-	*out_size = r == 0 ? (size_t)facts.st_size : 0;
-	if (r == 0 && read(fd, out, *out_size) != (ssize_t)*out_size)
-		r = refuse(why, why_size, folder, name, "cannot be read completely");
-	close(fd);
-	return r;
+	fault = look_at(fd, path, &facts);
+	*out_size = (size_t)facts.st_size;
+	if (!fault && read(fd, out, *out_size) != (ssize_t)*out_size)
+		fault = "cannot be read completely";
+	return fault ? refuse(why, why_size, folder, name, fault) : 0;
 }
 
 static struct vault_place place_of(const char *name)
@@ -127,7 +123,7 @@ static int read_key(const char *folder, struct vault *vault, enum key_kind kind,
 	uint8_t bytes[SEALED_SIZE];
 	const char *fault = NULL;
 	char name[KEY_NAME_MAX];
-	size_t size;
+	size_t size = 0;
 	int r;
 
 	name_key(kind, epoch, name);
@@ -177,18 +173,14 @@ int audit_seed_read(const char *folder, struct vault *vault, uint32_t epoch,
 /* Put a key into its file, sealed where there is a vault. */
 static int write_key(int fd, struct vault *vault, const char *name, const uint8_t secret[KEY_SIZE])
 {
+	[[gnu::cleanup(buf_fini)]] struct buf sealed = {.max = SEALED_SIZE};
 	struct str plain = str_of((const char *)secret, KEY_SIZE);
-	struct buf sealed;
-	int r;
 
 	if (!vault)
 		return disk_replace(fd, name, plain, 0600);
-	buf_init(&sealed, SEALED_SIZE);
 	vault_seal(vault, place_of(name), plain, &sealed);
 	errno = ENOMEM;
-	r = sealed.is_spoiled ? FAIL_IO : disk_replace(fd, name, buf_str(&sealed), 0600);
-	buf_fini(&sealed);
-	return r;
+	return sealed.is_spoiled ? FAIL_IO : disk_replace(fd, name, buf_str(&sealed), 0600);
 }
 
 static int make_key(int fd, const char *folder, struct vault *vault, enum key_kind kind,
@@ -213,7 +205,7 @@ static int seal_key(int fd, const char *folder, struct vault *vault, enum key_ki
 {
 	uint8_t bytes[SEALED_SIZE];
 	char name[KEY_NAME_MAX];
-	size_t size;
+	size_t size = 0;
 	int r;
 
 	name_key(kind, epoch, name);
@@ -224,28 +216,32 @@ static int seal_key(int fd, const char *folder, struct vault *vault, enum key_ki
 	return r == KEYS_ABSENT ? 0 : r; /* an erased one */
 }
 
+/* A descriptor, or -1 and errno. */
+static int open_folder(const char *folder, bool may_make)
+{
+	if (may_make && file_owner_mkdir(AT_FDCWD, folder) != 0 && errno != EEXIST)
+		return -1;
+	return open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+}
+
 int audit_keys_seal(const char *folder, struct vault *vault, uint32_t epoch, char *why,
 		    size_t why_size)
 {
-	int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC), r;
+	[[gnu::cleanup(file_close)]] int fd = open_folder(folder, false);
+	int r;
 
 	if (fd < 0)
 		return refuse_errno(why, why_size, folder, "", errno);
 	r = seal_key(fd, folder, vault, KEY_SEED, epoch, why, why_size);
-	if (r == 0)
-		r = seal_key(fd, folder, vault, KEY_DATA, epoch, why, why_size);
-	close(fd);
-	return r;
+	return r == 0 ? seal_key(fd, folder, vault, KEY_DATA, epoch, why, why_size) : r;
 }
 
 int audit_keys_make(const char *folder, struct vault *vault, uint32_t epoch, const struct env *env,
 		    char *why, size_t why_size)
 {
-	int fd, r;
+	[[gnu::cleanup(file_close)]] int fd = open_folder(folder, true);
+	int r;
 
-	if (file_owner_mkdir(AT_FDCWD, folder) != 0 && errno != EEXIST)
-		return refuse_errno(why, why_size, folder, "", errno);
-	fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (fd < 0)
 		return refuse_errno(why, why_size, folder, "", errno);
 	r = make_key(fd, folder, vault, KEY_SEED, epoch, env, why, why_size);
@@ -253,7 +249,6 @@ int audit_keys_make(const char *folder, struct vault *vault, uint32_t epoch, con
 		r = make_key(fd, folder, vault, KEY_DATA, epoch, env, why, why_size);
 	if (r == 0 && (fsync(fd) != 0 || disk_sync_parent(fd) != 0))
 		r = refuse_errno(why, why_size, folder, "", errno);
-	close(fd);
 	return r;
 }
 
@@ -261,10 +256,9 @@ int audit_keys_write(const char *folder, struct vault *vault, uint32_t epoch, co
 		     const struct entry_key *data_key, char *why, size_t why_size)
 {
 	char name[KEY_NAME_MAX];
-	int fd = -1, r;
+	[[gnu::cleanup(file_close)]] int fd = open_folder(folder, true);
+	int r;
 
-	if (file_owner_mkdir(AT_FDCWD, folder) == 0 || errno == EEXIST)
-		fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (fd < 0)
 		return refuse_errno(why, why_size, folder, "", errno);
 	name_key(KEY_DATA, epoch, name);
@@ -275,42 +269,25 @@ int audit_keys_write(const char *folder, struct vault *vault, uint32_t epoch, co
 	}
 	if (r != 0 || fsync(fd) != 0 || disk_sync_parent(fd) != 0)
 		r = refuse_errno(why, why_size, folder, name, errno);
-	close(fd);
 	return r;
 }
 
 /* Zeros over what is there, synced, before its name goes. */
-static int overwrite(int fd, const char *name)
-{
-	static const char zeros[SEALED_SIZE];
-	int file = openat(fd, name, O_WRONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK), r = FAIL_IO;
-	int error_number;
-
-	if (file < 0)
-		return errno == ENOENT ? 0 : FAIL_IO;
-	if (write(file, zeros, sizeof(zeros)) == (ssize_t)sizeof(zeros) && fsync(file) == 0 &&
-	    unlinkat(fd, name, 0) == 0 && fsync(fd) == 0)
-		r = 0;
-	error_number = errno;
-	close(file);
-	errno = error_number;
-	return r;
-}
-
 static int erase_key(const char *folder, enum key_kind kind, uint32_t epoch)
 {
-	int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC), r;
+	static const char zeros[SEALED_SIZE];
+	[[gnu::cleanup(file_close)]] int fd = open_folder(folder, false), file = -1;
 	char name[KEY_NAME_MAX];
-	int error_number;
 
 	if (fd < 0)
 		return FAIL_IO;
 	name_key(kind, epoch, name);
-	r = overwrite(fd, name);
-	error_number = errno;
-	close(fd);
-	errno = error_number;
-	return r;
+	file = openat(fd, name, O_WRONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+	if (file < 0)
+		return errno == ENOENT ? 0 : FAIL_IO;
+	if (write(file, zeros, sizeof(zeros)) != (ssize_t)sizeof(zeros) || fsync(file) != 0)
+		return FAIL_IO;
+	return unlinkat(fd, name, 0) == 0 && fsync(fd) == 0 ? 0 : FAIL_IO;
 }
 
 int audit_seed_erase(const char *folder, uint32_t epoch)
@@ -326,12 +303,10 @@ int audit_data_key_erase(const char *folder, uint32_t epoch)
 /* A small text file. Its length, or -1. */
 static ssize_t read_text(int fd, const char *name, char *out, size_t size)
 {
-	int file = openat(fd, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
-	ssize_t len = file < 0 ? -1 : read(file, out, size);
+	[[gnu::cleanup(file_close)]] int file =
+		openat(fd, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
 
-	if (file >= 0)
-		close(file);
-	return len;
+	return file < 0 ? -1 : read(file, out, size);
 }
 
 static bool holds(int fd, const char *name, struct str text)
@@ -344,7 +319,7 @@ static bool holds(int fd, const char *name, struct str text)
 
 bool audit_vkey_read(const char *folder, uint32_t epoch, struct note_verifier *out_verifier)
 {
-	int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	[[gnu::cleanup(file_close)]] int fd = open_folder(folder, false);
 	char name[KEY_NAME_MAX], text[NOTE_KEY_MAX + 1];
 	ssize_t len;
 
@@ -352,7 +327,6 @@ bool audit_vkey_read(const char *folder, uint32_t epoch, struct note_verifier *o
 		return false;
 	name_key(KEY_PUBLIC, epoch, name);
 	len = read_text(fd, name, text, sizeof(text));
-	close(fd);
 	while (len > 0 && text[len - 1] == '\n')
 		len--;
 	return len > 0 && note_verifier_read(str_of(text, (size_t)len), out_verifier);
@@ -362,7 +336,7 @@ int audit_vkey_write(const char *folder, uint32_t epoch, const struct note_verif
 		     char *why, size_t why_size)
 {
 	char text[NOTE_KEY_MAX + 1], name[KEY_NAME_MAX];
-	int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC), r = 0;
+	[[gnu::cleanup(file_close)]] int fd = open_folder(folder, false);
 	size_t len;
 
 	if (fd < 0)
@@ -372,12 +346,9 @@ int audit_vkey_write(const char *folder, uint32_t epoch, const struct note_verif
 	len = strlen(text);
 	text[len] = '\n';
 	text[len + 1] = '\0';
-	if (!holds(fd, name, str_from(text)))
-		r = disk_replace(fd, name, str_from(text), 0600);
-	if (r != 0)
-		r = refuse_errno(why, why_size, folder, name, errno);
-	close(fd);
-	return r;
+	if (holds(fd, name, str_from(text)) || disk_replace(fd, name, str_from(text), 0600) == 0)
+		return 0;
+	return refuse_errno(why, why_size, folder, name, errno);
 }
 
 void audit_keys_fini(struct audit_keys *keys)

@@ -18,21 +18,18 @@
 static int folder_read(void *state, const char *path, struct buf *out)
 {
 	struct log_folder *folder = state;
-	int fd = openat(folder->fd, path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	[[gnu::cleanup(file_close)]] int fd =
+		openat(folder->fd, path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 	struct stat stat;
 	int r;
 
 	if (fd < 0 && (errno == ENOENT || errno == ENOTDIR))
 		return LOG_ABSENT;
-	if (fd < 0)
+	if (fd < 0 || fstat(fd, &stat) != 0)
 		return fail_errno(FAIL_IO, errno);
-	if (fstat(fd, &stat) != 0)
-		r = fail_errno(FAIL_IO, errno);
-	else if (!S_ISREG(stat.st_mode))
-		r = LOG_ABSENT;
-	else if ((r = file_read_all(fd, out)) == FAIL_IO)
-		r = fail_errno(FAIL_IO, errno);
-	close(fd);
+	r = S_ISREG(stat.st_mode) ? file_read_all(fd, out) : LOG_ABSENT;
+	if (r == FAIL_IO)
+		return fail_errno(FAIL_IO, errno);
 	return r == FAIL_LIMIT ? LOG_TOO_LARGE : r;
 }
 

@@ -10,6 +10,7 @@
 
 #include "audit/files/disk.h"
 #include "audit/publish/publisher.h"
+#include "audit/publish/publisher_internal.h"
 #include "base/err.h"
 
 #include <errno.h>
@@ -17,7 +18,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-enum { PATH_SIZE = TILE_PATH_MAX + 16, FILE_MODE = 0600, EXPIRED = 'x', LIVE = '.' };
+enum { PATH_SIZE = TILE_PATH_MAX + 16, EXPIRED = 'x', LIVE = '.' };
 
 static const char kept_suffix[] = ".kept", expired_suffix[] = ".expired";
 
@@ -53,18 +54,8 @@ static int write_durably(struct publisher *publisher, uint64_t index, const char
 			 struct str bytes)
 {
 	char path[PATH_SIZE];
-	char *name = strrchr(path_of(index, suffix, path), '/');
-	int folder, r;
 
-	*name++ = '\0';
-	folder = openat(publisher->folder.fd, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (folder < 0)
-		return fail(FAIL_IO);
-	r = disk_replace(folder, name, bytes, FILE_MODE);
-	if (r == 0 && fsync(folder) != 0)
-		r = FAIL_IO;
-	close(folder);
-	return r == 0 ? 0 : fail(r);
+	return publisher_put_file(publisher->folder.fd, path_of(index, suffix, path), bytes);
 }
 
 /* Marks the bundle's entries in [from, to). Returns 1 if all of them have expired now, 0, or < 0.

@@ -8,12 +8,14 @@
 
 #include "audit/files/disk.h"
 #include "base/err.h"
+#include "base/file_io.h"
 #include "base/file_owner.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <libgen.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -22,47 +24,31 @@ enum { TILE_FOLDER = 1000 }; /* tiles whose names stand in one folder */
 
 /* -- files ------------------------------------------------------------------------- */
 
+static int sync_folder_of(int folder, const char *path)
+{
+	char way[TILE_PATH_MAX + 16];
+	[[gnu::cleanup(file_close)]] int fd = -1;
+
+	snprintf(way, sizeof(way), "%s", path);
+	fd = openat(folder, dirname(way), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	return fd >= 0 && fsync(fd) == 0 ? 0 : fail_errno(FAIL_IO, errno);
+}
+
 /* Every folder on the way to `path`; each is durable before something is put into it. */
 static int make_way(int folder, const char *path)
 {
 	char way[TILE_PATH_MAX + 16];
+	int r = 0;
 
 	require(snprintf(way, sizeof(way), "%s", path) < (int)sizeof(way));
-	for (char *slash = strchr(way, '/'); slash; slash = strchr(slash + 1, '/')) {
-		int fd;
-
+	for (char *slash = strchr(way, '/'); r == 0 && slash; slash = strchr(slash + 1, '/')) {
 		*slash = '\0';
-		if (file_owner_mkdir(folder, way) == 0) {
-			fd = openat(folder, way, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-			if (fd < 0 || disk_sync_parent(fd) != 0) {
-				if (fd >= 0)
-					close(fd);
-				return fail_errno(FAIL_IO, errno);
-			}
-			close(fd);
-		} else if (errno != EEXIST) {
-			return fail_errno(FAIL_IO, errno);
-		}
+		if (file_owner_mkdir(folder, way) == 0)
+			r = sync_folder_of(folder, way);
+		else if (errno != EEXIST)
+			r = fail_errno(FAIL_IO, errno);
 		*slash = '/';
 	}
-	return 0;
-}
-
-static int sync_folder_of(int folder, const char *path)
-{
-	char way[TILE_PATH_MAX + 16];
-	char *slash;
-	int fd, r;
-
-	snprintf(way, sizeof(way), "%s", path);
-	slash = strrchr(way, '/');
-	if (slash)
-		*slash = '\0';
-	fd = openat(folder, slash ? way : ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (fd < 0)
-		return fail_errno(FAIL_IO, errno);
-	r = fsync(fd) == 0 ? 0 : fail_errno(FAIL_IO, errno);
-	close(fd);
 	return r;
 }
 

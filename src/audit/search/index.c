@@ -54,7 +54,7 @@ struct audit_index {
 	struct subkeys subkeys;
 
 	uint64_t segment; /* of the fields below */
-	char name[32], path[64];
+	char path[64];
 	struct hash last_leaf;
 	struct record records[INDEX_BUNDLES];
 
@@ -154,7 +154,6 @@ static uint64_t last_bundle(uint64_t segment)
 static bool load_segment(struct audit_index *index, uint64_t segment)
 {
 	index->segment = segment;
-	snprintf(index->name, sizeof(index->name), "%" PRIu64, segment);
 	snprintf(index->path, sizeof(index->path), "audit-index/%" PRIu64, segment);
 	memset(index->records, 0, sizeof(index->records));
 	if (read_whole_tile(index, false, last_bundle(segment)) != 0 ||
@@ -311,16 +310,9 @@ static bool take_draft(struct audit_index *index, struct index_drafts *drafts, u
 
 static int write_segment(const struct audit_index *index)
 {
-	int folder, r;
-
 	(void)file_owner_mkdir(index->data.fd, "audit-index");
-	folder = openat(index->data.fd, "audit-index", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (folder < 0)
-		return FAIL_IO;
-	r = disk_replace(folder, index->name,
-			 str_of((const char *)index->records, sizeof(index->records)), 0600);
-	close(folder);
-	return r;
+	return disk_replace(index->data.fd, index->path,
+			    str_of((const char *)index->records, sizeof(index->records)), 0600);
 }
 
 int audit_index_update(struct audit_index *index, uint64_t segment, struct index_drafts *drafts)

@@ -1,6 +1,8 @@
 /* Writes a backup file (see archive.h). */
 #include "store/backup/archive.h"
 
+#include "base/file_io.h"
+
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -186,9 +188,10 @@ int archive_expire(struct archive *archive)
 
 static int append_digest(struct archive *archive)
 {
-	int fd = open(archive->temporary, O_RDWR | O_CLOEXEC), r;
+	[[gnu::cleanup(file_close)]] int fd = open(archive->temporary, O_RDWR | O_CLOEXEC);
 	struct hash digest;
 	off_t size;
+	int r;
 
 	if (fd < 0)
 		return cannot(archive, "write", archive->path);
@@ -196,7 +199,6 @@ static int append_digest(struct archive *archive)
 	r = archive_digest(archive, fd, size, &digest);
 	if (r == 0 && (pwrite(fd, digest.bytes, HASH_SIZE, size) != HASH_SIZE || fsync(fd) != 0))
 		r = cannot(archive, "write", archive->path);
-	close(fd);
 	return r;
 }
 
@@ -204,7 +206,7 @@ static int append_digest(struct archive *archive)
 static int publish(struct archive *archive)
 {
 	char parent[PATH_MAX];
-	int fd, r;
+	[[gnu::cleanup(file_close)]] int fd = -1;
 
 	if (syscall(SYS_renameat2, AT_FDCWD, archive->temporary, AT_FDCWD, archive->path,
 		    RENAME_NOREPLACE) != 0 &&
@@ -212,10 +214,8 @@ static int publish(struct archive *archive)
 		return cannot(archive, "create", archive->path);
 	snprintf(parent, sizeof(parent), "%s", archive->path);
 	fd = open(dirname(parent), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	r = fd >= 0 && fsync(fd) == 0 ? 0 : cannot(archive, "sync the directory of", archive->path);
-	if (fd >= 0)
-		close(fd);
-	return r;
+	return fd >= 0 && fsync(fd) == 0 ? 0
+					 : cannot(archive, "sync the directory of", archive->path);
 }
 
 int archive_commit(struct archive *archive)

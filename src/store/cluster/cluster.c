@@ -3,6 +3,7 @@
 #include "store/cluster/connect.h"
 
 #include "base/err.h"
+#include "base/file_io.h"
 #include "store/cluster/cluster.h"
 #include "store/directory.h"
 #include "store/postgres/connection.h"
@@ -36,15 +37,14 @@ bool cluster_owns_directory(const char *directory)
 /* While we hold the lock, no other process on this boot of this host has the same inode. */
 static void name_instance(struct cluster *cluster)
 {
-	int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
+	[[gnu::cleanup(file_close)]] int fd =
+		open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
 	char boot[ID_MAX] = "", host[HOST_NAME_MAX + 1] = "";
 	struct stat lock = {0};
 	struct hasher hasher;
 
 	if (fd < 0 || read(fd, boot, sizeof(boot)) <= 0 || fstat(cluster->lock_fd, &lock) != 0)
 		env_random(&env_machine, boot, sizeof(boot));
-	if (fd >= 0)
-		close(fd);
 	gethostname(host, HOST_NAME_MAX);
 	hasher_init(&hasher);
 	hasher_add(&hasher, boot, sizeof(boot));
@@ -126,11 +126,12 @@ static int prepare_database(struct cluster *cluster, char out_id[ID_MAX], const 
 static int open_vault(struct cluster *cluster, struct str id, const struct reason *why)
 {
 	const char *directory = cluster->options.directory;
-	int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC), r;
+	[[gnu::cleanup(file_close)]] int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	struct vault_master master = cluster->options.master;
 	char keys[PATH_MAX], id_path[PATH_MAX];
 	[[gnu::cleanup(buf_fini)]] struct buf known = {.max = ID_MAX};
 	bool is_new;
+	int r;
 
 	snprintf(keys, sizeof(keys), "%s/keys", directory);
 	snprintf(id_path, sizeof(id_path), "%s/%s", directory, id_name);
@@ -147,8 +148,6 @@ static int open_vault(struct cluster *cluster, struct str id, const struct reaso
 		r = vault_open(keys, &master, &env_database, &cluster->vault, why->text, why->size);
 	if (r == 0 && is_new)
 		r = files_replace(fd, id_name, id_path, id, why);
-	if (fd >= 0)
-		close(fd);
 	return r;
 }
 

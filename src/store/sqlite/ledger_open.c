@@ -8,6 +8,7 @@
 #include "store/sqlite/ledger.h"
 
 #include "base/err.h"
+#include "base/file_io.h"
 #include "base/file_owner.h"
 #include "store/sqlite/search_values.h"
 #include "store/sqlite/snapshot.h"
@@ -76,16 +77,11 @@ bool ledger_is_in_place(const struct sqlite_ledger *ledger)
  */
 static int find_file(struct sqlite_ledger *ledger)
 {
-	int fd = file_owner_open(AT_FDCWD, ledger->path,
-				 O_RDWR | O_CLOEXEC | (ledger->inode ? 0 : O_CREAT), 0600);
+	[[gnu::cleanup(file_close)]] int fd = file_owner_open(
+		AT_FDCWD, ledger->path, O_RDWR | O_CLOEXEC | (ledger->inode ? 0 : O_CREAT), 0600);
 	struct stat opened;
-	int r;
 
-	if (fd < 0)
-		return SQLITE_CANTOPEN;
-	r = fstat(fd, &opened);
-	close(fd);
-	if (r != 0)
+	if (fd < 0 || fstat(fd, &opened) != 0)
 		return SQLITE_CANTOPEN;
 	if (!ledger->inode) {
 		ledger->device = opened.st_dev;

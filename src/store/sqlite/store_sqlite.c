@@ -14,6 +14,7 @@
 #include "store/sqlite/ledger.h"
 
 #include "base/err.h"
+#include "base/file_io.h"
 #include "store/directory.h"
 #include "store/sqlite/row_queue.h"
 #include "store/sqlite/search.h"
@@ -155,15 +156,13 @@ int store_open_sqlite(const char *path, const struct store_options *options, con
 static int sync_log(struct sqlite_ledger *ledger)
 {
 	char name[PATH_MAX];
-	int fd, r;
+	[[gnu::cleanup(file_close)]] int fd = -1;
 
 	snprintf(name, sizeof(name), "%s-wal", ledger->path);
 	fd = open(name, O_RDWR | O_CLOEXEC);
 	if (fd < 0)
 		return errno == ENOENT ? 0 : fail_errno(FAIL_STORE, errno);
-	r = fsync(fd) == 0 ? 0 : fail_errno(FAIL_STORE, errno);
-	close(fd);
-	return r;
+	return fsync(fd) == 0 ? 0 : fail_errno(FAIL_STORE, errno);
 }
 
 /*
