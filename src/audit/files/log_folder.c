@@ -6,12 +6,14 @@
  */
 #include "audit/files/log_reader.h"
 
+#include "audit/format/checkpoint.h"
 #include "base/err.h"
 #include "base/file_io.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -81,18 +83,49 @@ void log_folder_close(struct log_folder *folder)
 		folder->fd = -1;
 }
 
+int log_read(const struct log_reader *log, const char *path, struct buf *out)
+{
+	buf_clear(out);
+	return log->read(log->state, path, out);
+}
+
+int log_read_tile(const struct log_reader *log, const struct tile *tile, struct buf *out)
+{
+	char path[TILE_PATH_MAX];
+
+	tile_path(tile, path);
+	return log_read(log, path, out);
+}
+
 int log_folder_read_tile(void *folder, const struct tile *tile, struct buf *out)
 {
-	const struct log_reader *reader = &((struct log_folder *)folder)->reader;
-	struct tile whole = *tile;
-	char path[TILE_PATH_MAX];
-	int r;
+	const struct log_reader *log = &((struct log_folder *)folder)->reader;
+	const struct tile whole = {tile->is_entries, tile->level, tile->index, TILE_WIDTH};
+	int r = log_read_tile(log, &whole, out);
 
-	whole.width = TILE_WIDTH;
-	tile_path(&whole, path);
-	r = reader->read(folder, path, out);
-	if (r != LOG_ABSENT || tile->width == TILE_WIDTH)
-		return r;
-	tile_path(tile, path);
-	return reader->read(folder, path, out);
+	return r != LOG_ABSENT || tile->width == TILE_WIDTH ? r : log_read_tile(log, tile, out);
+}
+
+/* Any other name is a file that is being written, or somebody's own. */
+static int note_size(void *sizes, struct str name)
+{
+	uint64_t size;
+
+	return checkpoint_number_read(name, &size) ? buf_append(sizes, &size, sizeof(size)) : 0;
+}
+
+static int compare_sizes(const void *a, const void *b)
+{
+	uint64_t left = *(const uint64_t *)a, right = *(const uint64_t *)b;
+
+	return left < right ? -1 : left > right;
+}
+
+int log_list_sizes(const struct log_reader *log, struct buf *out)
+{
+	int r = log->list(log->state, note_size, out);
+
+	if (out->len)
+		qsort(out->at, out->len / sizeof(uint64_t), sizeof(uint64_t), compare_sizes);
+	return r;
 }

@@ -29,6 +29,13 @@ struct log_reader {
 	void *state;
 };
 
+/* Replace `out` with a file, or with a tile at its width. As log_reader.read. */
+int log_read(const struct log_reader *log, const char *path, struct buf *out);
+int log_read_tile(const struct log_reader *log, const struct tile *tile, struct buf *out);
+
+/* Fill `out` with the sizes in checkpoints/, as sorted uint64_t. FAIL_LIMIT: it has only some. */
+int log_list_sizes(const struct log_reader *log, struct buf *out);
+
 /* A folder; reads what it is asked for and keeps nothing. */
 struct log_folder {
 	int fd;

@@ -36,10 +36,8 @@ static int read_file(const struct log_reader *log, uint64_t index, const char *s
 		     struct buf *out)
 {
 	char path[PATH_SIZE];
-	int r;
+	int r = log_read(log, path_of(index, suffix, path), out);
 
-	buf_clear(out);
-	r = log->read(log->state, path_of(index, suffix, path), out);
 	if (r > 0)
 		buf_clear(out);
 	return r < 0 ? r : 0;

@@ -117,8 +117,7 @@ static int put_whole(struct publisher *publisher, const struct tile *tile, struc
 	int r;
 
 	tile_path(tile, path);
-	buf_clear(&publisher->file);
-	r = publisher->folder.reader.read(&publisher->folder, path, &publisher->file);
+	r = log_read(&publisher->folder.reader, path, &publisher->file);
 	if (r == LOG_ABSENT)
 		return write_file(&publisher->whole, publisher->folder.fd, path, bytes);
 	if (r < 0)

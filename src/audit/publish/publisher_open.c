@@ -51,7 +51,6 @@ static int load_level(struct publisher *publisher, unsigned level, uint64_t size
 	part->width = tile.width;
 	if (!tile.width)
 		return 0;
-	buf_clear(&publisher->file);
 	r = log_folder_read_tile(&publisher->folder, &tile, &publisher->file);
 	if (r == 0 && publisher->file.len < tile.width * (size_t)HASH_SIZE)
 		r = TILES_SHORT;
@@ -74,7 +73,6 @@ static int load_bundle(struct publisher *publisher, uint64_t size)
 	part->width = leaves->width;
 	if (!tile.width)
 		return 0;
-	buf_clear(&publisher->file);
 	r = log_folder_read_tile(&publisher->folder, &tile, &publisher->file);
 	rest = buf_str(&publisher->file);
 	for (unsigned i = 0; r == 0 && i < tile.width; i++) {
@@ -190,7 +188,6 @@ int publisher_find(struct publisher *publisher, uint64_t to,
 	for (; r == 0 && from < to; from = end) {
 		tile.index = from / TILE_WIDTH;
 		end = (tile.index + 1) * TILE_WIDTH;
-		buf_clear(&bundle);
 		r = log_folder_read_tile(&publisher->folder, &tile, &bundle);
 		if (r == 0)
 			r = find_in(buf_str(&bundle), from, end < to ? end : to, take, state);

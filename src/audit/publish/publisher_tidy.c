@@ -22,30 +22,11 @@ enum { HISTORY_NEWEST = 256, HISTORY_MAX = 768, HISTORY_READ_MAX = 1 << 20 };
 
 /* -- checkpoints ------------------------------------------------------------------- */
 
-/* `sizes` is a buffer of uint64_t. Those beyond its maximum wait for the next time. */
-static int note_size(void *sizes, struct str name)
-{
-	uint64_t size;
-
-	if (checkpoint_number_read(name, &size) &&
-	    buf_append(sizes, &size, sizeof(size)) == FAIL_MEMORY)
-		return FAIL_MEMORY;
-	return 0;
-}
-
-static int compare_sizes(const void *a, const void *b)
-{
-	uint64_t left = *(const uint64_t *)a, right = *(const uint64_t *)b;
-
-	return left < right ? -1 : left > right;
-}
-
-static size_t thin_out(int folder, uint64_t *sizes, size_t count)
+static size_t thin_out(int folder, const uint64_t *sizes, size_t count)
 {
 	size_t gone = 0;
 	char path[48];
 
-	qsort(sizes, count, sizeof(*sizes), compare_sizes);
 	for (size_t i = 1; i + HISTORY_NEWEST < count; i += 2) {
 		snprintf(path, sizeof(path), "checkpoints/%" PRIu64, sizes[i]);
 		gone += unlinkat(folder, path, 0) == 0;
@@ -56,10 +37,12 @@ static size_t thin_out(int folder, uint64_t *sizes, size_t count)
 void publisher_thin(struct log_folder *folder, size_t *count)
 {
 	[[gnu::cleanup(buf_fini)]] struct buf sizes = {.max = HISTORY_READ_MAX * sizeof(uint64_t)};
+	int r;
 
 	if (*count && ++*count <= HISTORY_MAX)
 		return;
-	if (folder->reader.list(folder, note_size, &sizes) != 0)
+	r = log_list_sizes(&folder->reader, &sizes);
+	if (r != 0 && r != FAIL_LIMIT) /* those beyond the limit wait for the next time */
 		return;
 	*count = sizes.len / sizeof(uint64_t);
 	if (*count > HISTORY_MAX)

@@ -60,10 +60,8 @@ static int open_folder(const char *data, struct log_folder *folder)
 static int read_checkpoint(struct log_folder *folder, struct buf *file, struct note *out_note,
 			   struct checkpoint *out_checkpoint)
 {
-	int r;
+	int r = log_read(&folder->reader, "checkpoint", file);
 
-	buf_clear(file);
-	r = folder->reader.read(folder, "checkpoint", file);
 	if (r == LOG_ABSENT)
 		return AUDIT_PAGE_NO_LOG;
 	if (r != 0)
@@ -89,19 +87,15 @@ static int read_size(struct reader *reader)
 static int read_bundle(struct reader *reader, uint64_t index)
 {
 	struct tile tile = {.is_entries = true, .index = index};
-	char path[TILE_PATH_MAX];
 	int r = LOG_ABSENT;
 
 	for (int i = 0; i < AGAIN_MAX && r == LOG_ABSENT; i++) {
 		tile.width = TILE_WIDTH;
-		tile_path(&tile, path);
-		buf_clear(&reader->file);
-		r = reader->folder.reader.read(&reader->folder, path, &reader->file);
+		r = log_read_tile(&reader->folder.reader, &tile, &reader->file);
 		tile.width = tile_width(0, index, reader->reading->size);
 		if (r != LOG_ABSENT || tile.width == TILE_WIDTH || !tile.width)
 			break; /* 0: an older checkpoint has been put in place of the newest */
-		tile_path(&tile, path);
-		r = reader->folder.reader.read(&reader->folder, path, &reader->file);
+		r = log_read_tile(&reader->folder.reader, &tile, &reader->file);
 		if (r == LOG_ABSENT && read_size(reader) != 0)
 			break;
 	}
@@ -149,8 +143,9 @@ static void open_text(struct reader *reader, struct str bytes, struct audit_reco
 	record->value = json_parse(record->text, &reader->mem);
 }
 
-static int tell(struct reader *reader, struct str bytes)
+static int tell(void *state, struct str bytes)
 {
+	struct reader *reader = state;
 	struct audit_record record = {0};
 	const char *why;
 
@@ -174,7 +169,7 @@ static bool is_pruned(struct reader *reader, uint64_t seq)
 
 /* The rest of the bundle in reader->file. *out_count of them were told. */
 static int tell_bundle(struct reader *reader, uint64_t seq, uint64_t *out_count,
-		       int (*told)(struct reader *reader, struct str bytes))
+		       int (*told)(void *reader, struct str bytes))
 {
 	struct str rest = buf_str(&reader->file), entry;
 	int r = 0;
@@ -190,7 +185,7 @@ static int tell_bundle(struct reader *reader, uint64_t seq, uint64_t *out_count,
 }
 
 static int tell_kept(struct reader *reader, uint64_t index,
-		     int (*told)(struct reader *reader, struct str bytes))
+		     int (*told)(void *reader, struct str bytes))
 {
 	int r = prune_read_kept(&reader->folder.reader, index, &reader->file);
 	struct str rest = buf_str(&reader->file), entry;
@@ -200,7 +195,7 @@ static int tell_kept(struct reader *reader, uint64_t index,
 	return r;
 }
 
-static int read_entries(struct reader *reader, int (*told)(struct reader *reader, struct str bytes))
+static int read_entries(struct reader *reader, int (*told)(void *reader, struct str bytes))
 {
 	struct progress progress = {0};
 	uint64_t seq = 0, count = 1;
@@ -239,8 +234,9 @@ static int read_entries(struct reader *reader, int (*told)(struct reader *reader
 }
 
 /* Which epochs' keys are erased is said after their entries. */
-static int note_erased(struct reader *reader, struct str bytes)
+static int note_erased(void *state, struct str bytes)
 {
+	struct reader *reader = state;
 	struct audit_reading *reading = reader->reading;
 	struct audit_record record = {0};
 	int64_t epoch;
@@ -297,11 +293,6 @@ static int open_log(struct reader *reader)
 	return r == 0 ? 0 : FAIL_IO;
 }
 
-static int tell_rest(void *state, struct str bytes)
-{
-	return tell(state, bytes);
-}
-
 static struct reader reader_of(struct audit_reading *reading)
 {
 	struct reader reader = {
@@ -339,7 +330,7 @@ int audit_read(struct audit_reading *reading)
 	if (r == 0)
 		r = read_entries(&reader, tell);
 	if (r == 0 && reading->read_rest)
-		r = reading->read_rest(reading->state, reading->size, tell_rest, &reader);
+		r = reading->read_rest(reading->state, reading->size, tell, &reader);
 	return r;
 }
 

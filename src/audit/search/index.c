@@ -138,11 +138,8 @@ static bool probe_filter(const struct subkeys *subkeys, struct record *record, s
 
 static int read_whole_tile(struct audit_index *index, bool is_entries, uint64_t bundle)
 {
-	char path[TILE_PATH_MAX];
-
-	tile_path(&(struct tile){is_entries, 0, bundle, TILE_WIDTH}, path);
-	buf_clear(&index->file);
-	return index->log.reader.read(&index->log, path, &index->file);
+	return log_read_tile(&index->log.reader, &(struct tile){is_entries, 0, bundle, TILE_WIDTH},
+			     &index->file);
 }
 
 static uint64_t last_bundle(uint64_t segment)
@@ -159,8 +156,7 @@ static bool load_segment(struct audit_index *index, uint64_t segment)
 	if (read_whole_tile(index, false, last_bundle(segment)) != 0 ||
 	    !tile_node(buf_str(&index->file), 0, TILE_WIDTH - 1, &index->last_leaf))
 		return false;
-	buf_clear(&index->file);
-	if (index->data.reader.read(&index->data, index->path, &index->file) != 0 ||
+	if (log_read(&index->data.reader, index->path, &index->file) != 0 ||
 	    index->file.len != sizeof(index->records))
 		return false;
 	memcpy(index->records, index->file.at, sizeof(index->records));

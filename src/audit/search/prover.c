@@ -26,10 +26,8 @@ void prover_close(struct prover *prover)
 int prover_refresh(struct prover *prover)
 {
 	struct note note;
-	int r;
+	int r = log_read(&prover->folder.reader, "checkpoint", &prover->checkpoint);
 
-	buf_clear(&prover->checkpoint);
-	r = prover->folder.reader.read(&prover->folder, "checkpoint", &prover->checkpoint);
 	if (r == 0 && (!note_read(buf_str(&prover->checkpoint), &note) ||
 		       !checkpoint_read(note.text, &prover->newest)))
 		r = LOG_ABSENT;

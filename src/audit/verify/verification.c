@@ -305,7 +305,7 @@ static int read_watched(void *state, const char *path, struct buf *out)
 
 	if (must_end(verification))
 		return FAIL_LIMIT;
-	r = log ? log->read(log->state, path, out) : LOG_ABSENT;
+	r = log ? log_read(log, path, out) : LOG_ABSENT;
 	if (strcmp(path, "checkpoint") != 0)
 		return r;
 	buf_clear(&verification->newest);

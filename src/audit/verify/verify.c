@@ -46,6 +46,7 @@ static void init(struct walk *walk, const struct verify_order *order, struct ver
 	walk->epoch.key = *order->key;
 	tree_frontier_init(&walk->frontier);
 	arena_init(&walk->mem, WALK_NOTE_MEMORY);
+	buf_init(&walk->listed, VERIFY_CHECKPOINTS_MAX * sizeof(*walk->sizes));
 	buf_init(&walk->bundle, TILE_BUNDLE_MAX);
 	buf_init(&walk->file, NOTE_SIZE_MAX);
 	buf_init(&walk->newer, NOTE_SIZE_MAX);
@@ -65,7 +66,7 @@ static void fini(struct walk *walk)
 	buf_fini(&walk->file);
 	buf_fini(&walk->bundle);
 	arena_fini(&walk->mem);
-	free(walk->sizes);
+	buf_fini(&walk->listed);
 	free(walk->gaps);
 	free(walk->allowed);
 }
@@ -128,36 +129,6 @@ static bool read_anchor(struct walk_anchor *anchor)
 	return anchor->is_there;
 }
 
-static int note_size(void *state, struct str name)
-{
-	struct walk *walk = state;
-	uint64_t size, *more;
-	size_t room;
-
-	if (!checkpoint_number_read(name, &size))
-		return 0; /* a file that is being written, or somebody's own */
-	if (walk->size_count == VERIFY_CHECKPOINTS_MAX)
-		return fail(FAIL_LIMIT);
-	if (walk->size_count == walk->size_room) {
-		room = walk->size_room ? 2 * walk->size_room : 64;
-		more = realloc(walk->sizes, room * sizeof(*more));
-		if (!more)
-			return fail(FAIL_MEMORY);
-		walk->sizes = more;
-		walk->size_room = room;
-	}
-	walk->sizes[walk->size_count++] = size;
-	claim_size(walk, size);
-	return 0;
-}
-
-static int compare_sizes(const void *a, const void *b)
-{
-	uint64_t left = *(const uint64_t *)a, right = *(const uint64_t *)b;
-
-	return left < right ? -1 : left > right;
-}
-
 /* The checkpoint kept elsewhere. False: nothing can be held against it. */
 static bool begin_since(struct walk *walk)
 {
@@ -174,8 +145,7 @@ static bool begin_since(struct walk *walk)
 
 static int begin_tip(struct walk *walk)
 {
-	const struct log_reader *log = walk->order->log;
-	int r = log->read(log->state, "checkpoint", &walk->tip.bytes);
+	int r = log_read(walk->order->log, "checkpoint", &walk->tip.bytes);
 
 	if (r < 0 || r == LOG_ABSENT)
 		return r < 0 ? r : 0;
@@ -195,14 +165,12 @@ static bool is_of_another_log(const struct walk *walk, const struct walk_anchor 
 /* The buffers change places; what the note points into stays where it is. */
 int walk_read_tip(struct walk *walk, bool *out_has_moved)
 {
-	const struct log_reader *log = walk->order->log;
 	struct walk_anchor newer = {0};
 	int r;
 
 	*out_has_moved = false;
 	newer.bytes = walk->newer;
-	buf_clear(&newer.bytes);
-	r = log->read(log->state, "checkpoint", &newer.bytes);
+	r = log_read(walk->order->log, "checkpoint", &newer.bytes);
 	walk->newer = newer.bytes;
 	if (r != 0 || !walk->tip.is_there || !read_anchor(&newer) ||
 	    is_of_another_log(walk, &newer) || newer.checkpoint.size <= walk->tip.checkpoint.size)
@@ -217,18 +185,19 @@ int walk_read_tip(struct walk *walk, bool *out_has_moved)
 /* Everything signed that is known before the first entry. */
 static int begin(struct walk *walk, bool *out_can_go_on)
 {
-	const struct log_reader *log = walk->order->log;
 	int r;
 
 	if (!begin_since(walk))
 		return 0;
 	r = begin_tip(walk);
 	if (r == 0)
-		r = log->list(log->state, note_size, walk);
+		r = log_list_sizes(walk->order->log, &walk->listed);
 	if (r != 0)
-		return r;
+		return walk->listed.is_spoiled ? fail(r) : r;
+	walk->sizes = (const void *)walk->listed.at;
+	walk->size_count = walk->listed.len / sizeof(*walk->sizes);
 	if (walk->size_count > 0)
-		qsort(walk->sizes, walk->size_count, sizeof(*walk->sizes), compare_sizes);
+		claim_size(walk, walk->sizes[walk->size_count - 1]);
 	if (is_of_another_log(walk, &walk->tip) || is_of_another_log(walk, &walk->since))
 		say(walk, VERIFY_KEY_MISMATCH,
 		    "the checkpoint and the key belong to different logs");

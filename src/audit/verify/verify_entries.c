@@ -18,15 +18,6 @@
 
 enum { LOOKS_MAX = 16 }; /* at files that a gate replaces meanwhile */
 
-static int read_file(struct walk *walk, const struct tile *tile, struct buf *out)
-{
-	char path[TILE_PATH_MAX];
-
-	tile_path(tile, path);
-	buf_clear(out);
-	return walk->order->log->read(walk->order->log->state, path, out);
-}
-
 /* The whole tile, else the one that the newest checkpoint needs. As log_reader.read. */
 static int read_tile(struct walk *walk, struct tile *tile, struct buf *out)
 {
@@ -34,11 +25,11 @@ static int read_tile(struct walk *walk, struct tile *tile, struct buf *out)
 	int r;
 
 	tile->width = TILE_WIDTH;
-	r = read_file(walk, tile, out);
+	r = log_read_tile(walk->order->log, tile, out);
 	if (r != LOG_ABSENT || need == 0 || need == TILE_WIDTH)
 		return r;
 	tile->width = need;
-	return read_file(walk, tile, out);
+	return log_read_tile(walk->order->log, tile, out);
 }
 
 /* May a file that is missing be found under another name by now? Two looks at least, as a tile
@@ -186,7 +177,7 @@ static int read_bundle(struct walk *walk, uint64_t index, unsigned *out_width)
 	int r = LOG_ABSENT;
 
 	for (tile.width = TILE_WIDTH; tile.width > 0 && r == LOG_ABSENT; tile.width--)
-		r = read_file(walk, &tile, &walk->bundle);
+		r = log_read_tile(walk->order->log, &tile, &walk->bundle);
 	*out_width = r == 0 ? tile.width + 1 : 0;
 	return r;
 }

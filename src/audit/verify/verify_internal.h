@@ -54,8 +54,9 @@ struct walk {
 
 	/* Set when it begins. */
 	struct walk_anchor tip, since;
-	uint64_t *sizes; /* of the history, in order */
-	size_t size_count, size_room;
+	struct buf listed;     /* holds `sizes` */
+	const uint64_t *sizes; /* of the history, in order */
+	size_t size_count;
 	uint64_t size_max; /* the largest that anything signed claims */
 
 	/* As far as it has come. */

@@ -122,8 +122,7 @@ static int read_history(struct walk *walk, uint64_t size, bool *out_is_usable,
 	int r;
 
 	snprintf(path, sizeof(path), "checkpoints/%llu", (unsigned long long)size);
-	buf_clear(&walk->file);
-	r = walk->order->log->read(walk->order->log->state, path, &walk->file);
+	r = log_read(walk->order->log, path, &walk->file);
 	*out_is_usable = false;
 	if (r < 0 || r == LOG_ABSENT)
 		return r < 0 ? r : 0;
