@@ -324,61 +324,50 @@ const char *channel_error(const struct channel *channel)
 /* Dialers. */
 
 /* Without the brackets of an IPv6 address, or the dot that ends an absolute name. */
-static char *bare_host(const char *host)
+static struct str bare_host(struct str host)
 {
-	size_t len = strlen(host);
-
-	if (host[0] == '[')
-		return strndup(host + 1, len - 2);
-	return strndup(host, len && host[len - 1] == '.' ? len - 1 : len);
+	if (host.at[0] == '[')
+		return str_of(host.at + 1, host.len - 2);
+	return str_of(host.at, host.len - str_ends_with(host, STR(".")));
 }
 
 static int read_url(struct dialer *dialer, const char *text)
 {
-	struct arena mem;
+	struct arena *mem = &dialer->mem;
 	struct url url;
-	bool is_valid;
 
-	arena_init(&mem, INT32_MAX);
-	is_valid = url_read(str_from(text), 0, &mem, &url);
-	if (is_valid) {
-		const char *plain =
-			arena_printf(&mem, "http://%s:%u", url.host.at, (unsigned)url.port).at;
-
-		dialer->is_tls = url.is_https;
-		dialer->host = bare_host(url.host.at);
-		dialer->port = url.port;
-		dialer->authority = strdup(url.authority.at);
-		dialer->settings.url = plain ? strdup(plain) : NULL;
-	}
-	arena_fini(&mem);
-	if (!is_valid)
+	if (!url_read(str_from(text), 0, mem, &url))
 		return fail(FAIL_IO);
-	return dialer->host && dialer->authority && dialer->settings.url ? 0 : fail(FAIL_MEMORY);
+	dialer->is_tls = url.is_https;
+	dialer->host = arena_str(mem, bare_host(url.host)).at;
+	dialer->port = url.port;
+	dialer->authority = url.authority;
+	dialer->settings.url =
+		arena_printf(mem, "http://%s:%u", url.host.at, (unsigned)url.port).at;
+	return dialer->host && dialer->settings.url ? 0 : fail(FAIL_MEMORY);
 }
 
-static bool copy_optional(const char *text, const char **out)
+static bool keep_optional(struct dialer *dialer, const char **text)
 {
-	*out = text && *text ? strdup(text) : NULL;
-	return *out || !text || !*text;
+	struct str given = str_from(*text);
+
+	*text = given.len ? arena_str(&dialer->mem, given).at : NULL;
+	return *text || !given.len;
 }
 
 int dialer_new(struct loop *loop, const struct dialer_settings *settings, struct dialer **out)
 {
-	struct dialer *dialer = calloc(1, sizeof(*dialer));
+	struct dialer *dialer = malloc(sizeof(*dialer));
 	int r;
 
 	if (!dialer)
 		return fail(FAIL_MEMORY);
-	dialer->loop = loop;
-	dialer->settings.uses_proxy_environment = settings->uses_proxy_environment;
-	dialer->settings.is_insecure = settings->is_insecure;
-	dialer->settings.connect_timeout_ms = settings->connect_timeout_ms;
+	*dialer = (struct dialer){.loop = loop, .mem.ceiling = INT32_MAX, .settings = *settings};
 	r = read_url(dialer, settings->url);
-	if (r == 0 && !(copy_optional(settings->proxy, &dialer->settings.proxy) &&
-			copy_optional(settings->ca_file, &dialer->settings.ca_file) &&
-			copy_optional(settings->certificate, &dialer->settings.certificate) &&
-			copy_optional(settings->key, &dialer->settings.key)))
+	if (r == 0 && !(keep_optional(dialer, &dialer->settings.proxy) &&
+			keep_optional(dialer, &dialer->settings.ca_file) &&
+			keep_optional(dialer, &dialer->settings.certificate) &&
+			keep_optional(dialer, &dialer->settings.key)))
 		r = fail(FAIL_MEMORY);
 	if (r != 0) {
 		dialer_free(dialer);
@@ -388,11 +377,6 @@ int dialer_new(struct loop *loop, const struct dialer_settings *settings, struct
 	return 0;
 }
 
-static void free_text(const char *text)
-{
-	free((void *)(uintptr_t)text);
-}
-
 void dialer_free(struct dialer *dialer)
 {
 	if (!dialer)
@@ -400,19 +384,13 @@ void dialer_free(struct dialer *dialer)
 	connector_free(dialer->connector);
 	reserved_files_release(&dialer->files, 0);
 	client_tls_free_cache(dialer);
-	free_text(dialer->settings.url);
-	free_text(dialer->settings.proxy);
-	free_text(dialer->settings.ca_file);
-	free_text(dialer->settings.certificate);
-	free_text(dialer->settings.key);
-	free(dialer->host);
-	free(dialer->authority);
+	arena_fini(&dialer->mem);
 	free(dialer);
 }
 
 struct str dialer_authority(const struct dialer *dialer)
 {
-	return str_from(dialer->authority);
+	return dialer->authority;
 }
 
 /* A connection through a proxy belongs to libcurl, which cannot close one direction. */

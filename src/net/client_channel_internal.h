@@ -8,6 +8,7 @@
 #ifndef NET_CLIENT_CHANNEL_INTERNAL_H
 #define NET_CLIENT_CHANNEL_INTERNAL_H
 
+#include "base/arena.h"
 #include "net/client_channel.h"
 
 #include <curl/curl.h>
@@ -27,9 +28,10 @@ void reserved_files_release(struct reserved_files *files, int count);
 
 struct dialer {
 	struct loop *loop;
-	struct dialer_settings settings; /* owns its strings; `url` is always http://host:port */
-	char *host;			 /* as a certificate names it */
-	char *authority;
+	struct arena mem;		 /* its strings */
+	struct dialer_settings settings; /* `url` is always http://host:port */
+	const char *host;		 /* as a certificate names it */
+	struct str authority;
 	uint16_t port;
 	bool is_tls;
 	struct connector *connector; /* NULL until it is needed */

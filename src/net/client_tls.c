@@ -143,7 +143,7 @@ static bool require_verification(SSL_CTX *context, struct dialer *dialer)
 	const char *ca_file = dialer->settings.ca_file;
 
 	SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
-	SSL_CTX_set_cert_verify_callback(context, verify_server, dialer->host);
+	SSL_CTX_set_cert_verify_callback(context, verify_server, (void *)dialer->host);
 	X509_STORE_set_flags(SSL_CTX_get_cert_store(context), X509_V_FLAG_PARTIAL_CHAIN);
 	return ca_file ? SSL_CTX_load_verify_file(context, ca_file) : load_system_roots(context);
 }

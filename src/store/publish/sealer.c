@@ -10,6 +10,8 @@
 #include "store/publish/sealer.h"
 
 #include "audit/publish/remote.h"
+#include "base/arena.h"
+#include "base/env.h"
 #include "base/err.h"
 #include "base/file_owner.h"
 #include "store/owner.h"
@@ -27,8 +29,9 @@
 enum { PAUSE_FIRST_S = 1, PAUSE_MAX_S = 60 };
 
 struct sealer {
-	char *path;
-	char **anchors; /* those that are folders */
+	struct arena mem; /* what was copied from the order */
+	const char *path;
+	const char **anchors; /* those that are folders */
 	size_t anchor_count;
 	bool is_restored;
 	struct courier *courier; /* NULL: nothing is to be carried */
@@ -61,16 +64,14 @@ static void *run(void *argument);
 static void copy_to_anchors(struct sealer *sealer);
 static int take_found(void *state, struct str entry);
 
-/* Where an anchor keeps the checkpoints of this history. The caller frees it; NULL: no memory. */
-static char *locate_anchor(const struct sealer_order *order, struct str anchor)
+/* Where an anchor keeps the checkpoints of this history. {NULL, 0}: no memory. */
+static struct str locate_anchor(struct sealer *sealer, const struct sealer_order *order,
+				struct str anchor)
 {
-	char *place;
-
 	if (!order->restored_ms)
-		return strndup(anchor.at, anchor.len);
-	return asprintf(&place, "%.*s/restored-%" PRId64, STR_ARG(anchor), order->restored_ms) < 0
-		       ? NULL
-		       : place;
+		return arena_str(&sealer->mem, anchor);
+	return arena_printf(&sealer->mem, "%.*s/restored-%" PRId64, STR_ARG(anchor),
+			    order->restored_ms);
 }
 
 static const char *prepare_anchor(const struct sealer *sealer, size_t index)
@@ -88,20 +89,22 @@ static int copy_order(struct sealer *sealer, const struct sealer_order *order)
 	sealer->signer = *order->signer;
 	if (order->turn)
 		sealer->turn = *order->turn;
-	sealer->verifiers = calloc(order->verifier_count + 1, sizeof(*sealer->verifiers));
-	if (!sealer->verifiers)
+	arena_init(&sealer->mem, INT32_MAX);
+	sealer->verifier_count = order->verifier_count + 1;
+	sealer->verifiers =
+		arena_zalloc(&sealer->mem, sealer->verifier_count * sizeof(*sealer->verifiers));
+	sealer->anchors =
+		arena_alloc(&sealer->mem, (order->anchor_count + 1) * sizeof(*sealer->anchors));
+	sealer->path = arena_str(&sealer->mem, str_from(order->path)).at;
+	if (!sealer->verifiers || !sealer->anchors || !sealer->path)
 		return FAIL_MEMORY;
 	memcpy(sealer->verifiers, order->verifiers,
 	       order->verifier_count * sizeof(*sealer->verifiers));
-	sealer->verifier_count = order->verifier_count + 1;
-	sealer->path = strdup(order->path);
-	sealer->anchors = calloc(order->anchor_count + 1, sizeof(*sealer->anchors));
-	if (!sealer->path || !sealer->anchors)
-		return FAIL_MEMORY;
 	for (size_t i = 0; i < order->anchor_count; i++) {
 		if (remote_is_url(order->anchors[i]))
 			continue;
-		sealer->anchors[sealer->anchor_count] = locate_anchor(order, order->anchors[i]);
+		sealer->anchors[sealer->anchor_count] =
+			locate_anchor(sealer, order, order->anchors[i]).at;
 		if (!sealer->anchors[sealer->anchor_count++])
 			return FAIL_MEMORY;
 	}
@@ -243,25 +246,19 @@ static int open_courier(struct sealer *sealer, const struct sealer_order *order)
 		.published = {compare_there, prove_there, cosign_there, sealer},
 		.log = order->log,
 	};
-	int r = 0;
 
-	for (size_t i = 0; r == 0 && i < order->anchor_count; i++) {
-		char *url = NULL;
-
+	for (size_t i = 0; i < order->anchor_count; i++) {
 		if (!remote_is_url(order->anchors[i]))
 			continue;
-		if (carried.anchor_count < COURIER_PLACES_MAX)
-			url = locate_anchor(order, order->anchors[i]);
-		if (url)
-			urls[carried.anchor_count++] = str_from(url);
-		else
-			r = fail(FAIL_LIMIT);
+		if (carried.anchor_count == COURIER_PLACES_MAX)
+			return FAIL_LIMIT;
+		urls[carried.anchor_count] = locate_anchor(sealer, order, order->anchors[i]);
+		if (!urls[carried.anchor_count++].at)
+			return FAIL_MEMORY;
 	}
-	if (r == 0 && (carried.anchor_count || carried.witness_count))
-		r = courier_open(&carried, &sealer->courier);
-	for (size_t i = 0; i < carried.anchor_count; i++)
-		free((char *)urls[i].at);
-	return r;
+	return carried.anchor_count || carried.witness_count
+		       ? courier_open(&carried, &sealer->courier)
+		       : 0;
 }
 
 /* The newest checkpoint. With `files` held, or before anything runs. */
@@ -444,13 +441,9 @@ void sealer_close(struct sealer *sealer)
 	sealer_slice_fini(&sealer->slice);
 	if (sealer->is_publisher_open)
 		publisher_close(&sealer->publisher);
-	for (size_t i = 0; i < sealer->anchor_count; i++)
-		free(sealer->anchors[i]);
 	note_signer_fini(&sealer->turn.signer);
 	note_signer_fini(&sealer->signer);
-	free(sealer->verifiers);
-	free(sealer->anchors);
-	free(sealer->path);
+	arena_fini(&sealer->mem);
 	pthread_mutex_destroy(&sealer->files);
 	free(sealer);
 }
@@ -535,8 +528,7 @@ static bool pause_for(struct sealer *sealer)
 	sealer->pause_s = sealer->pause_s ? sealer->pause_s * 2 : PAUSE_FIRST_S;
 	if (sealer->pause_s > PAUSE_MAX_S)
 		sealer->pause_s = PAUSE_MAX_S;
-	clock_gettime(CLOCK_REALTIME, &until);
-	until.tv_sec += sealer->pause_s;
+	until = time_in_us(CLOCK_REALTIME, sealer->pause_s * INT64_C(1000000));
 	while (!sealer->is_closing &&
 	       pthread_cond_timedwait(&sealer->given, &sealer->lock, &until) != ETIMEDOUT)
 		;
@@ -623,12 +615,12 @@ static void *run(void *argument)
 		while (!sealer->has_slice && !sealer->prune_to && !sealer->is_closing)
 			pthread_cond_wait(&sealer->given, &sealer->lock);
 		store_owner_confirm(sealer->owner);
-		if (!sealer->has_slice && sealer->prune_to)
-			prune(sealer);
-		else if (!sealer->has_slice)
+		if (!sealer->has_slice && !sealer->prune_to)
 			break;
-		if (!sealer->has_slice)
+		if (!sealer->has_slice) {
+			prune(sealer);
 			continue;
+		}
 		pthread_mutex_unlock(&sealer->lock);
 		r = take_slice(sealer);
 		error = errno;
