@@ -12,6 +12,7 @@
 #include "auth/signature.h"
 #include "base/base64.h"
 #include "base/err.h"
+#include "base/explain.h"
 #include "json/json.h"
 
 #include <openssl/evp.h>
@@ -71,10 +72,9 @@ int jwks_read(struct str text, struct jwks **out_set, char why[JWKS_WHY_MAX])
 	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = READING_MAX + 16384};
 	int r;
 
-	if (text.len > JWKS_BYTES_MAX) {
-		snprintf(why, JWKS_WHY_MAX, "it is larger than %d bytes", JWKS_BYTES_MAX);
-		return JWKS_REFUSED;
-	}
+	if (text.len > JWKS_BYTES_MAX)
+		return explain(JWKS_REFUSED, why, JWKS_WHY_MAX, "it is larger than %d bytes",
+			       JWKS_BYTES_MAX);
 	set = calloc(1, sizeof(*set));
 	if (!set)
 		return fail(FAIL_MEMORY);
@@ -98,18 +98,15 @@ int jwks_read(struct str text, struct jwks **out_set, char why[JWKS_WHY_MAX])
 
 static int read_keys(struct jwks *set, const struct json_value *list, struct arena *mem, char *why)
 {
-	if (!list || list->type != JSON_ARRAY) {
-		snprintf(why, JWKS_WHY_MAX, "it has no \"keys\" array");
-		return JWKS_REFUSED;
-	}
+	if (!list || list->type != JSON_ARRAY)
+		return explain(JWKS_REFUSED, why, JWKS_WHY_MAX, "it has no \"keys\" array");
 	for (size_t i = 0; i < list->array.count; i++) {
 		struct jwks_key key = {0};
 		int r;
 
-		if (set->count == JWKS_KEYS_MAX) {
-			snprintf(why, JWKS_WHY_MAX, "it has more than %d keys", JWKS_KEYS_MAX);
-			return JWKS_REFUSED;
-		}
+		if (set->count == JWKS_KEYS_MAX)
+			return explain(JWKS_REFUSED, why, JWKS_WHY_MAX, "it has more than %d keys",
+				       JWKS_KEYS_MAX);
 		r = read_key(list->array.items[i], mem, &key);
 		if (r < 0)
 			return r;
@@ -123,13 +120,12 @@ static int read_keys(struct jwks *set, const struct json_value *list, struct are
 		if (!key.kid.at)
 			return fail(FAIL_MEMORY);
 	}
-	if (set->count == 0) {
-		snprintf(why, JWKS_WHY_MAX,
-			 "none of its %zu keys is a supported public signing key (RSA of at least "
-			 "2048 bits, P-256, P-384, P-521, Ed25519)",
-			 list->array.count);
-		return JWKS_REFUSED;
-	}
+	if (set->count == 0)
+		return explain(
+			JWKS_REFUSED, why, JWKS_WHY_MAX,
+			"none of its %zu keys is a supported public signing key (RSA of at least "
+			"2048 bits, P-256, P-384, P-521, Ed25519)",
+			list->array.count);
 	return 0;
 }
 

@@ -7,7 +7,9 @@
 #include "base/err.h"
 
 #include "base/env.h"
+#include "base/explain.h"
 
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
@@ -40,28 +42,31 @@ int fail_at(int code, int error_number, const char *file, int line, const char *
 	return code;
 }
 
+int explain(int result, char *why, size_t why_size, const char *format, ...)
+{
+	va_list arguments;
+
+	va_start(arguments, format);
+	vsnprintf(why, why_size, format, arguments);
+	va_end(arguments);
+	return result;
+}
+
 const char *fail_text(int code)
 {
-	switch (code) {
-	case FAIL_MEMORY:
-		return "out of memory";
-	case FAIL_LIMIT:
-		return "limit reached";
-	case FAIL_IO:
-		return "I/O error";
-	case FAIL_STORE:
-		return "the store failed";
-	case FAIL_UNCERTAIN:
-		return "the store did not confirm the commit";
-	case FAIL_CONFIG:
-		return "invalid configuration";
-	case FAIL_UNPLANNED:
-		return "unexpected outcome";
-	case FAIL_BUSY:
-		return "the store is busy";
-	default:
-		return "unknown failure";
-	}
+	static const char *const texts[] = {
+		[-FAIL_MEMORY] = "out of memory",
+		[-FAIL_LIMIT] = "limit reached",
+		[-FAIL_IO] = "I/O error",
+		[-FAIL_STORE] = "the store failed",
+		[-FAIL_UNCERTAIN] = "the store did not confirm the commit",
+		[-FAIL_CONFIG] = "invalid configuration",
+		[-FAIL_UNPLANNED] = "unexpected outcome",
+		[-FAIL_BUSY] = "the store is busy",
+	};
+	size_t i = -(size_t)code;
+
+	return i < sizeof(texts) / sizeof(*texts) && texts[i] ? texts[i] : "unknown failure";
 }
 
 [[noreturn]] void broken(const char *what, const char *file, int line, const char *function)

@@ -4,6 +4,7 @@
 #include "audit/format/note.h"
 #include "base/directory.h"
 #include "base/err.h"
+#include "base/explain.h"
 #include "base/file_io.h"
 #include "base/file_owner.h"
 #include "base/log.h"
@@ -28,10 +29,9 @@ static int refuse(char *why, size_t why_size, const char *path, int error_number
 		mend = "create its parent directory";
 	if (error_number == EROFS)
 		mend = "make its file system writable";
-	snprintf(why, why_size,
-		 "%s cannot be used: %s; %s, or choose another directory with --data DIR", path,
-		 strerror(error_number), mend);
-	return FAIL_CONFIG;
+	return explain(FAIL_CONFIG, why, why_size,
+		       "%s cannot be used: %s; %s, or choose another directory with --data DIR",
+		       path, strerror(error_number), mend);
 }
 
 static int lock_is_taken(int fd, const char *path, char *why, size_t why_size)
@@ -41,12 +41,11 @@ static int lock_is_taken(int fd, const char *path, char *why, size_t why_size)
 
 	if (len > 0)
 		pid[strcspn(pid, "\n")] = '\0';
-	snprintf(why, why_size,
-		 "%s is in use by another counterfoil (pid %s): stop that process, or choose "
-		 "another directory; for the background gateway of run or mcp, use "
-		 "`counterfoil stop --data %s`",
-		 path, len > 0 ? pid : "unknown", SHELL_WORD(path));
-	return FAIL_CONFIG;
+	return explain(FAIL_CONFIG, why, why_size,
+		       "%s is in use by another counterfoil (pid %s): stop that process, or choose "
+		       "another directory; for the background gateway of run or mcp, use "
+		       "`counterfoil stop --data %s`",
+		       path, len > 0 ? pid : "unknown", SHELL_WORD(path));
 }
 
 static bool is_foreign(const char *directory, const char *name)
@@ -87,13 +86,12 @@ static int check_records(const char *directory, char *why, size_t why_size)
 
 		snprintf(path, sizeof(path), "%s/%.*s", directory, STR_ARG(name));
 		if (is_foreign(directory, strrchr(path, '/') + 1) &&
-		    !store_is_another_users(directory)) {
-			snprintf(why, why_size,
-				 "%s belongs to another user; check it, and make this user its "
-				 "owner",
-				 path);
-			return FAIL_CONFIG;
-		}
+		    !store_is_another_users(directory))
+			return explain(
+				FAIL_CONFIG, why, why_size,
+				"%s belongs to another user; check it, and make this user its "
+				"owner",
+				path);
 		if (access(path, F_OK) == 0 && check_mode(path, rule, why, why_size) != 0)
 			return FAIL_CONFIG;
 	}

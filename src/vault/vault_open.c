@@ -8,6 +8,7 @@
 #include "vault/vault_internal.h"
 
 #include "base/err.h"
+#include "base/explain.h"
 #include "vault/master.h"
 
 #include <errno.h>
@@ -119,8 +120,7 @@ static int add_remedy(struct work *work, const char *remedy)
 {
 	size_t len = strlen(work->why.text);
 
-	snprintf(work->why.text + len, work->why.size - len, ": %s", remedy);
-	return FAIL_CONFIG;
+	return explain(FAIL_CONFIG, work->why.text + len, work->why.size - len, ": %s", remedy);
 }
 
 static int read_master(struct work *work)
@@ -301,10 +301,9 @@ static int open_vault(const char *folder, bool may_make, const struct vault_mast
 	[[gnu::cleanup(work_end)]] struct work work = {.fd = -1};
 	int r;
 
-	if (!vault) {
-		snprintf(why, why_size, "out of memory while loading the keys in %s", folder);
-		return fail(FAIL_MEMORY);
-	}
+	if (!vault)
+		return explain(fail(FAIL_MEMORY), why, why_size,
+			       "out of memory while loading the keys in %s", folder);
 	r = work_begin(&work, folder, may_make, master, env, why, why_size);
 	if (r == 0)
 		r = read_box(&work);

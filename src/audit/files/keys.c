@@ -8,6 +8,7 @@
 
 #include "audit/files/disk.h"
 #include "base/err.h"
+#include "base/explain.h"
 #include "base/file_io.h"
 #include "base/file_owner.h"
 #include "base/permissions.h"
@@ -50,18 +51,17 @@ static void name_key(enum key_kind kind, uint32_t epoch, char out[KEY_NAME_MAX])
 static int refuse(char *why, size_t why_size, const char *folder, const char *name,
 		  const char *what)
 {
-	snprintf(why, why_size, "%s/%s %s", folder, name, what);
-	return FAIL_CONFIG;
+	return explain(FAIL_CONFIG, why, why_size, "%s/%s %s", folder, name, what);
 }
 
 static int refuse_errno(char *why, size_t why_size, const char *folder, const char *name,
 			int error_number)
 {
-	snprintf(why, why_size,
-		 "%s/%s cannot be used: %s; give the user that runs counterfoil read and write "
-		 "access",
-		 folder, name, strerror(error_number));
-	return FAIL_CONFIG;
+	return explain(
+		FAIL_CONFIG, why, why_size,
+		"%s/%s cannot be used: %s; give the user that runs counterfoil read and write "
+		"access",
+		folder, name, strerror(error_number));
 }
 
 /* NULL, or what is wrong with a file of that kind. */
@@ -146,8 +146,7 @@ static int check_folder(const char *folder, char *why, size_t why_size)
 
 	if (!problem || access(folder, F_OK) != 0)
 		return 0; /* reading a key in it says what is wrong */
-	snprintf(why, why_size, "%s %s", folder, problem);
-	return FAIL_CONFIG;
+	return explain(FAIL_CONFIG, why, why_size, "%s %s", folder, problem);
 }
 
 int audit_data_key_read(const char *folder, struct vault *vault, uint32_t epoch,

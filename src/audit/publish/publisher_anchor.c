@@ -9,17 +9,12 @@
 
 #include "audit/format/cosignature.h"
 #include "base/err.h"
+#include "base/explain.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
 #define OR_ACCEPT ", or accept the loss with: counterfoil restore --in-place --config FILE"
-
-static int explain(char *why, size_t why_size, const char *path, const char *what)
-{
-	snprintf(why, why_size, "%s %s", path, what);
-	return FAIL_IO;
-}
 
 /* Is the anchor's tree the beginning of ours? */
 static int compare_roots(struct publisher *publisher, const struct checkpoint *anchor)
@@ -45,20 +40,18 @@ int publisher_compare_bytes(struct publisher *publisher, const char *anchor,
 	const char *fault = publisher_read_ours(publisher, bytes, &checkpoint);
 	int r;
 
-	if (fault) {
-		snprintf(why, why_size, "%s/checkpoint %s; use a separate anchor for each gateway",
-			 anchor, fault);
-		return PUBLISHER_FORKED;
-	}
-	if (checkpoint.size > publisher->published) {
-		snprintf(why, why_size,
-			 "rolled back: %s/checkpoint covers %" PRIu64
-			 " entries, but the data directory has published %" PRIu64
-			 ", so it is an older copy with operations missing; restore the latest "
-			 "copy" OR_ACCEPT,
-			 anchor, checkpoint.size, publisher->published);
-		return PUBLISHER_FORKED;
-	}
+	if (fault)
+		return explain(PUBLISHER_FORKED, why, why_size,
+			       "%s/checkpoint %s; use a separate anchor for each gateway", anchor,
+			       fault);
+	if (checkpoint.size > publisher->published)
+		return explain(
+			PUBLISHER_FORKED, why, why_size,
+			"rolled back: %s/checkpoint covers %" PRIu64
+			" entries, but the data directory has published %" PRIu64
+			", so it is an older copy with operations missing; restore the latest "
+			"copy" OR_ACCEPT,
+			anchor, checkpoint.size, publisher->published);
 	r = compare_roots(publisher, &checkpoint);
 	if (r > 0)
 		snprintf(why, why_size,
@@ -75,14 +68,16 @@ int publisher_compare(struct publisher *publisher, const char *anchor, char *why
 	int r;
 
 	if (log_folder_open(&folder, anchor) != 0)
-		return explain(why, why_size, anchor, "cannot be opened as a directory");
+		return explain(FAIL_IO, why, why_size, "%s cannot be opened as a directory",
+			       anchor);
 	r = folder.reader.read(&folder, "checkpoint", &bytes);
 	if (r == 0)
 		r = publisher_compare_bytes(publisher, anchor, &bytes, why, why_size);
 	else if (r == LOG_ABSENT)
 		r = 0;
 	else
-		r = explain(why, why_size, anchor, "has a checkpoint that cannot be read");
+		r = explain(FAIL_IO, why, why_size, "%s has a checkpoint that cannot be read",
+			    anchor);
 	log_folder_close(&folder);
 	return r;
 }

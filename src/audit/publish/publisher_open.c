@@ -9,17 +9,11 @@
 
 #include "base/directory.h"
 #include "base/err.h"
+#include "base/explain.h"
 
 #include <errno.h>
-#include <stdio.h>
 
 static const char mend[] = "restore the audit log directory from a backup";
-
-static int explain(char *why, size_t why_size, int r, const char *path, const char *what)
-{
-	snprintf(why, why_size, "%s %s", path, what);
-	return r;
-}
 
 static int load_frontier(struct publisher *publisher, struct tile_nodes *nodes)
 {
@@ -145,22 +139,21 @@ static int load(struct publisher *publisher, const char *path, char *why, size_t
 	if (r == LOG_ABSENT)
 		return 0;
 	if (r < 0)
-		return explain(why, why_size, r, path, "cannot be read");
+		return explain(r, why, why_size, "%s cannot be read", path);
 	fault = r ? "has a checkpoint that is too long"
 		  : publisher_read_ours(publisher, &publisher->checkpoint, &checkpoint);
-	if (fault) {
-		snprintf(why, why_size, "%s/checkpoint %s; %s", path, fault, mend);
-		return PUBLISHER_FORKED;
-	}
+	if (fault)
+		return explain(PUBLISHER_FORKED, why, why_size, "%s/checkpoint %s; %s", path, fault,
+			       mend);
 	r = load_tree(publisher, &checkpoint);
 	publisher->published = checkpoint.size;
 	publisher->kept = publisher->bundle.index * TILE_WIDTH;
 	if (r < 0)
-		return explain(why, why_size, r, path, "cannot be read");
+		return explain(r, why, why_size, "%s cannot be read", path);
 	if (r == 0)
 		return 0;
-	snprintf(why, why_size, "%s: the tiles do not match the signed checkpoint; %s", path, mend);
-	return PUBLISHER_FORKED;
+	return explain(PUBLISHER_FORKED, why, why_size,
+		       "%s: the tiles do not match the signed checkpoint; %s", path, mend);
 }
 
 /* The entries of a bundle from entry `from` on, up to before `to`. */
@@ -213,11 +206,11 @@ int publisher_open(struct publisher *publisher, const char *path, const struct p
 	init_buffers(publisher);
 	if (directory_create_for_owner(path) != 0) {
 		r = fail_errno(FAIL_IO, errno);
-		return explain(why, why_size, r, path, "cannot be created");
+		return explain(r, why, why_size, "%s cannot be created", path);
 	}
 	r = log_folder_open(&publisher->folder, path);
 	if (r != 0)
-		return explain(why, why_size, FAIL_IO, path, "cannot be opened as a directory");
+		return explain(FAIL_IO, why, why_size, "%s cannot be opened as a directory", path);
 	r = load(publisher, path, why, why_size);
 	if (r != 0)
 		publisher_close(publisher);

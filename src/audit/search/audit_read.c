@@ -14,6 +14,7 @@
 #include "audit/publish/prune.h"
 #include "audit/search/page.h"
 #include "base/err.h"
+#include "base/explain.h"
 #include "base/progress.h"
 
 #include <inttypes.h>
@@ -223,13 +224,11 @@ static int read_entries(struct reader *reader, int (*told)(void *reader, struct 
 		progress_add(&progress, seq - progress.done);
 	}
 	progress_end(&progress);
-	if ((r == 0 && !count) || r == LOG_ABSENT || r == LOG_TOO_LARGE) {
-		snprintf(reader->reading->why, AUDIT_WHY_MAX,
-			 "entry %" PRIu64 " of the audit log cannot be found; see "
-			 "counterfoil audit verify",
-			 seq);
-		return FAIL_IO;
-	}
+	if ((r == 0 && !count) || r == LOG_ABSENT || r == LOG_TOO_LARGE)
+		return explain(FAIL_IO, reader->reading->why, AUDIT_WHY_MAX,
+			       "entry %" PRIu64 " of the audit log cannot be found; see "
+			       "counterfoil audit verify",
+			       seq);
 	return r;
 }
 
@@ -275,10 +274,8 @@ static int open_log(struct reader *reader)
 	r = audit_data_key_read(reader->keys, reader->reading->vault, 0, &reader->key, why,
 				sizeof(why));
 	/* Where there is a second epoch the first one's may be erased. */
-	if (r < 0 || (r != 0 && !audit_vkey_read(reader->keys, 1, &verifier))) {
-		snprintf(reader->reading->why, AUDIT_WHY_MAX, "%s", why);
-		return FAIL_IO;
-	}
+	if (r < 0 || (r != 0 && !audit_vkey_read(reader->keys, 1, &verifier)))
+		return explain(FAIL_IO, reader->reading->why, AUDIT_WHY_MAX, "%s", why);
 	snprintf(path, sizeof(path), "%s/audit", data);
 	r = log_folder_open(&reader->folder, path);
 	if (r == 0) {

@@ -9,6 +9,7 @@
 #include "audit/files/keys.h"
 #include "audit/format/checkpoint.h"
 #include "base/err.h"
+#include "base/explain.h"
 
 #include <inttypes.h>
 #include <pthread.h>
@@ -253,11 +254,10 @@ static int verify(struct verification *verification, struct verify_report *out_r
 	};
 	int r;
 
-	if (!verification->has_key) {
-		snprintf(out_report->why, sizeof(out_report->why),
-			 "the log's verifier key was missing from the data directory at startup");
-		return FAIL_CONFIG;
-	}
+	if (!verification->has_key)
+		return explain(
+			FAIL_CONFIG, out_report->why, sizeof(out_report->why),
+			"the log's verifier key was missing from the data directory at startup");
 	r = open_log(verification);
 	if (r != 0)
 		return r;

@@ -9,6 +9,7 @@
 #include "store/cluster/audit.h"
 
 #include "base/err.h"
+#include "base/explain.h"
 #include "base/lease.h"
 #include "store/directory.h"
 
@@ -341,10 +342,9 @@ int shared_audit_open(struct cluster *cluster, char *why, size_t why_size)
 	sealer_slice_init(&audit->mirror.slice);
 	snprintf(audit->keys_path, PATH_MAX, "%s/keys", cluster->options.directory);
 	snprintf(audit->log_path, PATH_MAX, "%s/audit", cluster->options.directory);
-	if (join_log(audit) < 0) {
-		snprintf(why, why_size, "cannot open the audit log: %s", audit->db.why);
-		return FAIL_STORE;
-	}
+	if (join_log(audit) < 0)
+		return explain(FAIL_STORE, why, why_size, "cannot open the audit log: %s",
+			       audit->db.why);
 	audit->is_open = true;
 	report(audit, 0);
 	store_log_audit(cluster->options.log, &audit->epochs[0].verifier, audit->epoch,

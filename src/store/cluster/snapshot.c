@@ -2,6 +2,7 @@
 #include "store/cluster/cluster.h"
 
 #include "base/err.h"
+#include "base/explain.h"
 #include "store/postgres/connection.h"
 
 #include <stdio.h>
@@ -19,10 +20,10 @@ static int begin_snapshot(struct pg_connection *db, uint64_t entries)
 		   PG_VALUES(PG(entries)), PG_VALUES(PG(is_complete)));
 	if (r != 0 || is_complete)
 		return r;
-	snprintf(db->why, sizeof(db->why),
-		 "this data directory's audit log is behind the database: pause writes and retry "
-		 "after its gateway's next checkpoint");
-	return FAIL_STORE;
+	return explain(
+		FAIL_STORE, db->why, sizeof(db->why),
+		"this data directory's audit log is behind the database: pause writes and retry "
+		"after its gateway's next checkpoint");
 }
 
 int cluster_visit_operations(const char *url, uint64_t entries,

@@ -8,6 +8,7 @@
 #include "store/postgres/upgrade.h"
 
 #include "base/err.h"
+#include "base/explain.h"
 #include "base/lease.h"
 #include "store/directory.h"
 
@@ -99,12 +100,12 @@ static int run_steps(struct pg_connection *db, struct upgrade upgrade)
 		if (r <= 0 && (r != FAIL_BUSY || !db->link))
 			return r;
 	} while (r == UPGRADE_CONTINUES || lease_clock_ms() < until_ms);
-	snprintf(db->why, sizeof(db->why),
-		 "the upgrade of its schema has waited a minute for %s: start this gateway again "
-		 "when that has ended",
-		 r == FAIL_BUSY ? "a long transaction, such as that of pg_dump"
-				: "an upgrade that another process began");
-	return FAIL_STORE;
+	return explain(
+		FAIL_STORE, db->why, sizeof(db->why),
+		"the upgrade of its schema has waited a minute for %s: start this gateway again "
+		"when that has ended",
+		r == FAIL_BUSY ? "a long transaction, such as that of pg_dump"
+			       : "an upgrade that another process began");
 }
 
 int pg_upgrade(struct pg_connection *db, const char *url, const struct pg_schema *schema,
@@ -149,11 +150,10 @@ static int check_later_schema(struct pg_connection *db, int known, int version)
 		oldest = STR("");
 	else if (is_allowed)
 		return 0;
-	snprintf(db->why, sizeof(db->why),
-		 "the database has schema version %d, which release " COUNTERFOIL_VERSION
-		 " cannot use: upgrade counterfoil%s%.*s",
-		 version, oldest.len ? " to at least " : "", STR_ARG(oldest));
-	return FAIL_CONFIG;
+	return explain(FAIL_CONFIG, db->why, sizeof(db->why),
+		       "the database has schema version %d, which release " COUNTERFOIL_VERSION
+		       " cannot use: upgrade counterfoil%s%.*s",
+		       version, oldest.len ? " to at least " : "", STR_ARG(oldest));
 }
 
 /*
@@ -184,19 +184,18 @@ static int refuse_older_gateways(struct pg_connection *db, const struct pg_schem
 			first_count = count;
 			waited_ms = 0;
 		}
-		if (!hash_equal(&first, &heartbeats)) {
-			snprintf(db->why, sizeof(db->why),
-				 "gateways of an older release are running on this database "
-				 "(schema version %d), and its upgrade needs at least %s: %s them, "
-				 "then start this one; the table counterfoil.gateway lists all "
-				 "gateways",
-				 version, oldest,
-				 version > BASE_VERSION &&
-						 strverscmp(oldest, COUNTERFOIL_VERSION) < 0
-					 ? "first install that release on"
-					 : "stop");
-			return FAIL_CONFIG;
-		}
+		if (!hash_equal(&first, &heartbeats))
+			return explain(
+				FAIL_CONFIG, db->why, sizeof(db->why),
+				"gateways of an older release are running on this database "
+				"(schema version %d), and its upgrade needs at least %s: %s them, "
+				"then start this one; the table counterfoil.gateway lists all "
+				"gateways",
+				version, oldest,
+				version > BASE_VERSION &&
+						strverscmp(oldest, COUNTERFOIL_VERSION) < 0
+					? "first install that release on"
+					: "stop");
 		usleep(POLL_MS * 1000);
 	}
 	return 0;

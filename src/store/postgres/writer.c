@@ -8,8 +8,9 @@
  */
 #include "store/postgres/ledger.h"
 
+#include "base/explain.h"
+
 #include <libpq-fe.h>
-#include <stdio.h>
 #include <unistd.h>
 
 enum { SLOT_RETRY_MS = 250, SLOT_MARGIN_MS = 3000 };
@@ -132,10 +133,9 @@ int pg_attach(struct pg_ledger *pg, bool *out_is_same)
 	if (r < 0)
 		return r;
 	pg->has_no_slot = !at.slot;
-	if (pg->has_no_slot) {
-		snprintf(writer->db.why, PG_WHY_SIZE, "255 gateways already use this database");
-		return FAIL_STORE;
-	}
+	if (pg->has_no_slot)
+		return explain(FAIL_STORE, writer->db.why, PG_WHY_SIZE,
+			       "255 gateways already use this database");
 	writer->slot = at.slot;
 	writer->batch = at.batch;
 	pg->fence = at.fence;

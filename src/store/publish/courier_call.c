@@ -7,25 +7,12 @@
 #include "audit/format/witness.h"
 #include "audit/publish/publisher.h"
 #include "base/err.h"
+#include "base/explain.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 
 enum { WITNESS_TRIES = 3, PATH_MAX_LEN = 40 };
-
-static enum courier_end say(char *why, size_t why_size, enum courier_end end, const char *format,
-			    ...) __attribute__((format(printf, 4, 5)));
-static enum courier_end say(char *why, size_t why_size, enum courier_end end, const char *format,
-			    ...)
-{
-	va_list arguments;
-
-	va_start(arguments, format);
-	vsnprintf(why, why_size, format, arguments);
-	va_end(arguments);
-	return end;
-}
 
 /* One exchange about a path below the place. 0 and the answer, or < 0 with `why`. */
 static int ask(struct courier *courier, const struct courier_place *place,
@@ -57,7 +44,8 @@ enum courier_end courier_compare_anchor(struct courier *courier, struct courier_
 	if (r != 0)
 		return COURIER_AGAIN;
 	if (answer.status != 200 && answer.status != 404 && answer.status != 410)
-		return say(why, why_size, COURIER_AGAIN, "GET returned status %ld", answer.status);
+		return explain(COURIER_AGAIN, why, why_size, "GET returned status %ld",
+			       answer.status);
 	if (answer.status == 200)
 		r = published->compare(published->state, anchor->url, answer.body, why, why_size);
 	anchor->is_compared = r == 0;
@@ -75,7 +63,8 @@ static enum courier_end put(struct courier *courier, struct courier_place *ancho
 		why_size) != 0)
 		return COURIER_AGAIN;
 	if (!is_success(answer.status))
-		return say(why, why_size, COURIER_AGAIN, "PUT returned status %ld", answer.status);
+		return explain(COURIER_AGAIN, why, why_size, "PUT returned status %ld",
+			       answer.status);
 	return COURIER_DONE;
 }
 
@@ -108,8 +97,8 @@ static enum courier_end take_cosignature(struct courier *courier, struct courier
 	int r = published->cosign(published->state, courier->size, line);
 
 	if (r < 0)
-		return say(why, why_size, COURIER_AGAIN,
-			   "the cosignature cannot be written to the audit directory");
+		return explain(COURIER_AGAIN, why, why_size,
+			       "the cosignature cannot be written to the audit directory");
 	buf_init(&cosigned, NOTE_SIZE_MAX);
 	if (cosignature_add(buf_str(&before), line, &cosigned) == 0) {
 		courier->checkpoint = cosigned;
@@ -126,24 +115,27 @@ static enum courier_end refused(const struct courier *courier, const struct cour
 {
 	switch (verdict) {
 	case WITNESS_FORKED:
-		return say(why, why_size, COURIER_REFUSED,
-			   "forked: the witness has cosigned %" PRIu64
-			   " entries that differ from this log; preserve the data directory and "
-			   "verify it against the cosigned checkpoints",
-			   witness->known);
+		return explain(
+			COURIER_REFUSED, why, why_size,
+			"forked: the witness has cosigned %" PRIu64
+			" entries that differ from this log; preserve the data directory and "
+			"verify it against the cosigned checkpoints",
+			witness->known);
 	case WITNESS_NO_LOG:
-		return say(why, why_size, COURIER_REFUSED,
-			   "the witness does not know this log: give its operator keys/audit.vkey");
+		return explain(
+			COURIER_REFUSED, why, why_size,
+			"the witness does not know this log: give its operator keys/audit.vkey");
 	case WITNESS_NO_KEY:
-		return say(why, why_size, COURIER_REFUSED,
-			   "the witness does not know the current signing key: give its operator "
-			   "the newest keys/audit.N.vkey; each epoch has its own key");
+		return explain(
+			COURIER_REFUSED, why, why_size,
+			"the witness does not know the current signing key: give its operator "
+			"the newest keys/audit.N.vkey; each epoch has its own key");
 	default:
-		return say(why, why_size, COURIER_REFUSED,
-			   "rolled back: the witness has cosigned %" PRIu64
-			   " entries, and this data directory has published %" PRIu64
-			   ": the directory is an older copy; restore the latest one",
-			   witness->known, courier->size);
+		return explain(COURIER_REFUSED, why, why_size,
+			       "rolled back: the witness has cosigned %" PRIu64
+			       " entries, and this data directory has published %" PRIu64
+			       ": the directory is an older copy; restore the latest one",
+			       witness->known, courier->size);
 	}
 }
 
@@ -166,8 +158,8 @@ static enum courier_end ask_once(struct courier *courier, struct courier_place *
 	if (r == 0)
 		r = witness_request_write(witness->known, &proof, checkpoint, &courier->request);
 	if (r != 0)
-		return say(why, why_size, COURIER_AGAIN,
-			   "the consistency proof is temporarily unavailable");
+		return explain(COURIER_AGAIN, why, why_size,
+			       "the consistency proof is temporarily unavailable");
 	if (ask(courier, witness, REMOTE_POST, "add-checkpoint", buf_str(&courier->request),
 		&answer, why, why_size) != 0)
 		return COURIER_AGAIN;
@@ -177,9 +169,9 @@ static enum courier_end ask_once(struct courier *courier, struct courier_place *
 	if (verdict == WITNESS_COSIGNED)
 		return take_cosignature(courier, witness, line, why, why_size);
 	if (verdict == WITNESS_FAULT)
-		return say(why, why_size, COURIER_AGAIN,
-			   "the witness returned %ld without a cosignature by its key",
-			   answer.status);
+		return explain(COURIER_AGAIN, why, why_size,
+			       "the witness returned %ld without a cosignature by its key",
+			       answer.status);
 	*out_goes_on = verdict == WITNESS_KNOWS_OTHER && witness->known <= courier->size;
 	return refused(courier, witness, verdict, why, why_size);
 }
@@ -195,8 +187,8 @@ enum courier_end courier_ask(struct courier *courier, struct courier_place *witn
 	for (int i = 0; goes_on && i < WITNESS_TRIES; i++)
 		end = ask_once(courier, witness, &goes_on, why, why_size);
 	if (goes_on)
-		return say(why, why_size, COURIER_AGAIN,
-			   "the witness reports a different log size on each request");
+		return explain(COURIER_AGAIN, why, why_size,
+			       "the witness reports a different log size on each request");
 	if (end == COURIER_DONE)
 		witness->done = courier->size;
 	return end;

@@ -13,6 +13,7 @@
 #include "store/sqlite/ledger.h"
 
 #include "base/err.h"
+#include "base/explain.h"
 #include "store/directory.h"
 
 #include <inttypes.h>
@@ -56,24 +57,20 @@ static int take_origin(struct sqlite_ledger *ledger, struct str wanted, char *wh
 
 	if (!wanted.len || str_equal(wanted, str_from(audit->origin)))
 		return 0;
-	if (!note_name_is_good(wanted)) {
-		snprintf(why, why_size,
-			 "audit.origin must be at most 255 bytes, without spaces or +");
-		return FAIL_STORE;
-	}
-	if (audit->tip.frontier.size) {
-		snprintf(why, why_size,
-			 "the audit log in %s has the origin %s: audit.origin cannot change for an "
-			 "existing log; restore that value",
-			 ledger->path, audit->origin);
-		return FAIL_STORE;
-	}
+	if (!note_name_is_good(wanted))
+		return explain(FAIL_STORE, why, why_size,
+			       "audit.origin must be at most 255 bytes, without spaces or +");
+	if (audit->tip.frontier.size)
+		return explain(
+			FAIL_STORE, why, why_size,
+			"the audit log in %s has the origin %s: audit.origin cannot change for an "
+			"existing log; restore that value",
+			ledger->path, audit->origin);
 	snprintf(audit->origin, sizeof(audit->origin), "%.*s", (int)wanted.len, wanted.at);
 	if (sql_once(ledger, "UPDATE audit_tip SET origin = ?1 WHERE id = 1", CELLS(COL(wanted)),
 		     NULL) == 0)
 		return 0;
-	snprintf(why, why_size, "%s cannot be written", ledger->path);
-	return FAIL_STORE;
+	return explain(FAIL_STORE, why, why_size, "%s cannot be written", ledger->path);
 }
 
 static int take_keys(struct sqlite_ledger *ledger, char *why, size_t why_size)
@@ -135,24 +132,21 @@ static int check_sizes(const struct sqlite_ledger *ledger, const struct tip *pub
 	const struct ledger_audit *audit = &ledger->audit;
 	uint64_t files = published->frontier.size;
 
-	if (files > audit->tip.frontier.size) {
-		snprintf(why, why_size,
-			 "rolled back: %s has published %" PRIu64
-			 " entries of the audit log, and %s has %" PRIu64
-			 ": the database is an older copy and is missing operations; restore the "
-			 "latest one",
-			 audit->log_path, files, ledger->path, audit->tip.frontier.size);
-		return FAIL_STORE;
-	}
-	if (files < audit->sealed_written || (files < audit->now.first && !audit->has_old_seed)) {
-		snprintf(why, why_size,
-			 "%s has %" PRIu64 " entries of the audit log, and %" PRIu64
-			 " had been published there: restore the directory from a backup",
-			 audit->log_path, files,
-			 audit->sealed_written > audit->now.first ? audit->sealed_written
-								  : audit->now.first);
-		return FAIL_STORE;
-	}
+	if (files > audit->tip.frontier.size)
+		return explain(
+			FAIL_STORE, why, why_size,
+			"rolled back: %s has published %" PRIu64
+			" entries of the audit log, and %s has %" PRIu64
+			": the database is an older copy and is missing operations; restore the "
+			"latest one",
+			audit->log_path, files, ledger->path, audit->tip.frontier.size);
+	if (files < audit->sealed_written || (files < audit->now.first && !audit->has_old_seed))
+		return explain(FAIL_STORE, why, why_size,
+			       "%s has %" PRIu64 " entries of the audit log, and %" PRIu64
+			       " had been published there: restore the directory from a backup",
+			       audit->log_path, files,
+			       audit->sealed_written > audit->now.first ? audit->sealed_written
+									: audit->now.first);
 	return 0;
 }
 
@@ -167,12 +161,11 @@ static int check_rest(struct sqlite_ledger *ledger, char *why, size_t why_size)
 	r = follow_rows(ledger, &tip);
 	if (r == 0 && same_tip(&tip, &ledger->audit.tip))
 		return 0;
-	snprintf(why, why_size,
-		 "tampered: from entry %" PRIu64
-		 " on the audit log in %s has been modified; preserve the data directory as "
-		 "evidence and restore an intact backup",
-		 tip.frontier.size, ledger->path);
-	return FAIL_STORE;
+	return explain(FAIL_STORE, why, why_size,
+		       "tampered: from entry %" PRIu64
+		       " on the audit log in %s has been modified; preserve the data directory as "
+		       "evidence and restore an intact backup",
+		       tip.frontier.size, ledger->path);
 }
 
 /* The public keys of all epochs that are there: an anchor may be of an old one. */
@@ -262,10 +255,8 @@ int ledger_audit_open(struct sqlite_ledger *ledger, const struct store_audit *se
 	struct note_verifier first;
 	int r = ledger_audit_reserve(audit);
 
-	if (r < 0) {
-		snprintf(why, why_size, "out of memory while opening %s", path);
-		return r;
-	}
+	if (r < 0)
+		return explain(r, why, why_size, "out of memory while opening %s", path);
 	snprintf(audit->keys_path, PATH_MAX, "%s/keys", path);
 	snprintf(audit->log_path, PATH_MAX, "%s/audit", path);
 	settings = settings ? settings : &none;

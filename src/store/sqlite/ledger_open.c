@@ -8,6 +8,7 @@
 #include "store/sqlite/ledger.h"
 
 #include "base/err.h"
+#include "base/explain.h"
 #include "base/file_io.h"
 #include "base/file_owner.h"
 #include "store/sqlite/search_values.h"
@@ -262,13 +263,12 @@ int ledger_check_vault(struct sqlite_ledger *ledger, char *why, size_t why_size)
 	uint32_t key = 0;
 	int r = read_word(ledger, &key);
 
-	if (r > 0) {
-		snprintf(why, why_size,
-			 "%s is encrypted with data keys that are missing from keys/vault.json: "
-			 "restore that file from the latest backup",
-			 ledger->path);
-		return FAIL_STORE;
-	}
+	if (r > 0)
+		return explain(
+			FAIL_STORE, why, why_size,
+			"%s is encrypted with data keys that are missing from keys/vault.json: "
+			"restore that file from the latest backup",
+			ledger->path);
 	if (r == 0 && ledger->base.vault && key != vault_newest_key(ledger->base.vault))
 		r = put_word(ledger);
 	if (r < 0)

@@ -2,6 +2,7 @@
 #include "store/sqlite/look.h"
 
 #include "base/err.h"
+#include "base/explain.h"
 #include "store/owner.h"
 #include "store/sqlite/ledger.h"
 
@@ -27,16 +28,13 @@ static int take_lock(struct store_look *look, const char *directory, char *why, 
 	if (snprintf(path, sizeof(path), "%s/lock", directory) >= (int)sizeof(path))
 		path[0] = '\0';
 	look->lock_fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (look->lock_fd < 0) {
-		snprintf(why, why_size, "there is no gateway database in %s: %s", directory,
-			 strerror(errno));
-		return FAIL_STORE;
-	}
+	if (look->lock_fd < 0)
+		return explain(FAIL_STORE, why, why_size, "there is no gateway database in %s: %s",
+			       directory, strerror(errno));
 	if (flock(look->lock_fd, LOCK_EX | LOCK_NB) == 0)
 		return 0;
-	snprintf(why, why_size, "%s is in use by a running gateway: stop it, or inspect a copy",
-		 directory);
-	return FAIL_STORE;
+	return explain(FAIL_STORE, why, why_size,
+		       "%s is in use by a running gateway: stop it, or inspect a copy", directory);
 }
 
 bool store_rests(const char *directory)
@@ -56,20 +54,17 @@ int store_look_open(const char *directory, struct store_look **out_look, char *w
 	char path[LOOK_PATH_MAX];
 	int r;
 
-	if (!look) {
-		snprintf(why, why_size, "out of memory while opening %s", directory);
-		return fail(FAIL_MEMORY);
-	}
+	if (!look)
+		return explain(fail(FAIL_MEMORY), why, why_size, "out of memory while opening %s",
+			       directory);
 	r = take_lock(look, directory, why, why_size);
 	if (r == 0 && store_owner_take(directory, &look->owner, why, why_size) == FAIL_CONFIG)
 		r = FAIL_STORE;
 	if (r == 0) {
 		snprintf(path, sizeof(path), "%s/counterfoil.db", directory);
-		if (sqlite3_open_v2(path, &look->db, SQLITE_OPEN_READONLY, NULL) != SQLITE_OK) {
-			snprintf(why, why_size, "%s cannot be opened: %s", path,
-				 sqlite3_errmsg(look->db));
-			r = FAIL_STORE;
-		}
+		if (sqlite3_open_v2(path, &look->db, SQLITE_OPEN_READONLY, NULL) != SQLITE_OK)
+			r = explain(FAIL_STORE, why, why_size, "%s cannot be opened: %s", path,
+				    sqlite3_errmsg(look->db));
 	}
 	if (r != 0) {
 		store_look_close(look);

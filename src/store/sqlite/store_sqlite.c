@@ -14,6 +14,7 @@
 #include "store/sqlite/ledger.h"
 
 #include "base/err.h"
+#include "base/explain.h"
 #include "base/file_io.h"
 #include "store/directory.h"
 #include "store/sqlite/row_queue.h"
@@ -109,10 +110,9 @@ int store_open_sqlite(const char *path, const struct store_options *options, con
 	sqlite3_config(SQLITE_CONFIG_MULTITHREAD);
 	sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0);
 	ledger = ledger_new(path, env, log);
-	if (!ledger) {
-		snprintf(why, why_size, "out of memory while opening %s", path);
-		return fail(FAIL_MEMORY);
-	}
+	if (!ledger)
+		return explain(fail(FAIL_MEMORY), why, why_size, "out of memory while opening %s",
+			       path);
 	options = options ? options : &none;
 	ledger->base.vault = options->vault;
 	r = store_lock_directory(path, &ledger->lock_fd, why, why_size);
