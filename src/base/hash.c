@@ -6,6 +6,8 @@
 
 #include "base/err.h"
 
+#include <endian.h>
+
 void hasher_init(struct hasher *hasher)
 {
 	SHA256_Init(&hasher->state);
@@ -24,22 +26,14 @@ void hasher_end(struct hasher *hasher, struct hash *out_hash)
 
 void hasher_add_part(struct hasher *hasher, struct str part)
 {
-	uint8_t length[4];
-
 	require(part.len <= UINT32_MAX);
-	for (int i = 0; i < 4; i++)
-		length[i] = (uint8_t)(part.len >> (24 - 8 * i));
-	hasher_add(hasher, length, sizeof(length));
+	hasher_add(hasher, &(uint32_t){htobe32((uint32_t)part.len)}, sizeof(uint32_t));
 	hasher_add(hasher, part.at, part.len);
 }
 
 void hasher_add_number(struct hasher *hasher, uint64_t number)
 {
-	uint8_t bytes[8];
-
-	for (int i = 7; i >= 0; i--, number >>= 8)
-		bytes[i] = (uint8_t)number;
-	hasher_add(hasher, bytes, sizeof(bytes));
+	hasher_add(hasher, &(uint64_t){htobe64(number)}, sizeof(number));
 }
 
 struct hasher hasher_of(struct str part)

@@ -50,8 +50,6 @@ enum stage {
 /* What a step answers for a byte that has no place there. */
 enum { STAGE_NONE = -1 };
 
-static int read_length(struct http_body *body, struct str bytes, size_t *out_used,
-		       struct str *out_data);
 static int read_chunked(struct http_body *body, struct str bytes, size_t *out_used,
 			struct str *out_data, struct http_refusal *out_refusal);
 static struct str take_data(struct http_body *body, struct str bytes);
@@ -77,14 +75,7 @@ int http_body_read(struct http_body *body, struct str bytes, size_t *out_used, s
 {
 	if (body->framing == HTTP_CHUNKED)
 		return read_chunked(body, bytes, out_used, out_data, out_refusal);
-	return read_length(body, bytes, out_used, out_data);
-}
-
-/* No body is one of length 0. */
-static int read_length(struct http_body *body, struct str bytes, size_t *out_used,
-		       struct str *out_data)
-{
-	*out_data = take_data(body, bytes);
+	*out_data = take_data(body, bytes); /* no body is one of length 0 */
 	*out_used = out_data->len;
 	return body->left == 0 ? HTTP_BODY_END : 0;
 }

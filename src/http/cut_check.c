@@ -1,31 +1,23 @@
 /* Truncation checks for close-delimited bodies (see cut_check.h). */
 #include "http/cut_check.h"
 
+#include "core/text.h"
 #include "http/http.h"
 #include "http/inflater.h"
 
 enum { SCRATCH_BYTES = 8192 };
 
-/* application/json, but also +json, x-ndjson, jsonl and x-amz-json-1.1. */
-static bool names_json(struct str type)
-{
-	type.len = str_find(type, ';');
-	for (size_t i = 0; i < type.len; i++) {
-		if (str_starts_with_nocase(str_from_index(type, i), STR("json")))
-			return true;
-	}
-	return false;
-}
-
 void cut_check_start(struct cut_check *check, struct str lines)
 {
 	struct str coding = http_line_value(lines, STR("Content-Encoding"));
+	struct str type = str_before(http_line_value(lines, STR("Content-Type")), ';');
 
 	if (inflater_reads(coding)) {
 		check->content = CUT_CONTENT_COMPRESSED;
 		check->inflater = inflater_new();
 	} else if ((!coding.len || str_equal_nocase(coding, STR("identity"))) &&
-		   names_json(http_line_value(lines, STR("Content-Type")))) {
+		   text_contains_nocase(type, STR("json"))) {
+		/* application/json, but also +json, x-ndjson, jsonl and x-amz-json-1.1. */
 		check->content = CUT_CONTENT_JSON;
 	}
 }

@@ -33,8 +33,6 @@ static int read_request_line(const char **at, const struct http_limits *limits, 
 			     struct http_request *request, struct http_refusal *out_refusal);
 static int read_version(const char **at, struct http_request *request,
 			struct http_refusal *out_refusal);
-static int read_fields(const char **at, struct http_request *request,
-		       struct http_refusal *out_refusal);
 static int read_field(const char **at, struct http_field *out_field,
 		      struct http_refusal *out_refusal);
 static const char *explain_name(const char *line, const char *stop);
@@ -61,7 +59,8 @@ int http_request_read(struct str head, const struct http_limits *limits, struct 
 	request.fields = arena_alloc(mem, request.field_count * sizeof(*request.fields));
 	if (!request.fields)
 		return FAIL_MEMORY;
-	r = read_fields(&at, &request, out_refusal);
+	for (size_t i = 0; r == 0 && i < request.field_count; i++)
+		r = read_field(&at, &request.fields[i], out_refusal);
 	if (r != 0)
 		return r;
 	require(at + 2 == end); /* each field took one line: the empty one is left */
@@ -122,18 +121,6 @@ static int read_version(const char **at, struct http_request *request,
 		return http_refuse(out_refusal, 505, "Only HTTP/1.1 and HTTP/1.0 are supported.");
 	request->minor = v[2] - '0';
 	*at = v + 5;
-	return 0;
-}
-
-static int read_fields(const char **at, struct http_request *request,
-		       struct http_refusal *out_refusal)
-{
-	for (size_t i = 0; i < request->field_count; i++) {
-		int r = read_field(at, &request->fields[i], out_refusal);
-
-		if (r != 0)
-			return r;
-	}
 	return 0;
 }
 

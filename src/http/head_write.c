@@ -131,14 +131,6 @@ void http_write_head_end(struct buf *out)
 
 void http_write_chunk_start(struct buf *out, size_t len)
 {
-	char digits[2 * sizeof(len)];
-	size_t at = sizeof(digits);
-
 	require(len > 0); /* it would be the last chunk */
-	while (len > 0) {
-		digits[--at] = "0123456789abcdef"[len & 15];
-		len >>= 4;
-	}
-	buf_append(out, digits + at, sizeof(digits) - at);
-	buf_append_str(out, STR("\r\n"));
+	buf_printf(out, "%zx\r\n", len);
 }

@@ -61,15 +61,11 @@ void address_format(const struct sockaddr *address, char out[64])
 {
 	char host[INET6_ADDRSTRLEN] = "?";
 
-	if (address->sa_family == AF_INET6) {
-		const struct sockaddr_in6 *v6 = (const struct sockaddr_in6 *)address;
-
-		inet_ntop(AF_INET6, &v6->sin6_addr, host, sizeof(host));
-		snprintf(out, 64, "[%s]:%u", host, ntohs(v6->sin6_port));
-	} else {
-		const struct sockaddr_in *v4 = (const struct sockaddr_in *)address;
-
-		inet_ntop(AF_INET, &v4->sin_addr, host, sizeof(host));
-		snprintf(out, 64, "%s:%u", host, ntohs(v4->sin_port));
-	}
+	(void)uv_ip_name(address, host, sizeof(host));
+	if (address->sa_family == AF_INET6)
+		snprintf(out, 64, "[%s]:%u", host,
+			 ntohs(((const struct sockaddr_in6 *)address)->sin6_port));
+	else
+		snprintf(out, 64, "%s:%u", host,
+			 ntohs(((const struct sockaddr_in *)address)->sin_port));
 }

@@ -13,10 +13,8 @@ enum { TREE_MAX = 4 << 20 };
 static bool member_number(const struct json_value *object, const char *name, int64_t min,
 			  int64_t max, int64_t *out)
 {
-	const struct json_value *value = json_member(object, str_from(name));
-
-	return value && value->type == JSON_NUMBER && json_number_to_i64(&value->number, out) &&
-	       *out >= min && *out <= max;
+	*out = json_member_integer(object, name, -1);
+	return *out >= min && *out <= max;
 }
 
 static bool read_master(const struct json_value *master, struct box *box)

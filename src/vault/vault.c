@@ -14,6 +14,7 @@
 
 #include "base/err.h"
 
+#include <endian.h>
 #include <sodium.h>
 #include <stdlib.h>
 
@@ -68,21 +69,13 @@ static size_t bind(struct vault_place place, const uint8_t head[HEAD_SIZE], uint
 	memcpy(out, label, sizeof(label));
 	memcpy(out + at, place.kind, kind_size);
 	at += kind_size;
-	for (size_t i = 0; i < 8; i++)
-		out[at + i] = (uint8_t)((uint64_t)place.number >> (56 - 8 * i));
+	memcpy(out + at, &(uint64_t){htobe64((uint64_t)place.number)}, 8);
 	at += 8;
 	memcpy(out + at, head, HEAD_SIZE);
 	at += HEAD_SIZE;
 	if (place.name.len)
 		memcpy(out + at, place.name.at, place.name.len);
 	return at + place.name.len;
-}
-
-static void put_head(uint32_t number, uint8_t *out)
-{
-	out[0] = VERSION;
-	for (size_t i = 0; i < 4; i++)
-		out[1 + i] = (uint8_t)(number >> (24 - 8 * i));
 }
 
 void vault_seal_parts(struct vault *vault, struct vault_place place, const struct str *parts,
@@ -97,7 +90,8 @@ void vault_seal_parts(struct vault *vault, struct vault_place place, const struc
 	at = (uint8_t *)buf_reserve(out, size + VAULT_OVERHEAD);
 	if (!at)
 		return;
-	put_head(key->number, at);
+	at[0] = VERSION;
+	memcpy(at + 1, &(uint32_t){htobe32(key->number)}, 4);
 	/* Never a counter, which a restored backup would repeat. */
 	env_random(vault->env, at + HEAD_SIZE, VAULT_NONCE_SIZE);
 	plain = at + HEAD_SIZE + VAULT_NONCE_SIZE;

@@ -75,17 +75,6 @@ static bool has_name_of(struct str lines, struct str wanted)
 	return false;
 }
 
-static bool has_line(struct str lines, struct str wanted)
-{
-	struct str line;
-
-	while (next_line(&lines, &line)) {
-		if (str_equal(line, wanted))
-			return true;
-	}
-	return false;
-}
-
 static size_t write_line(struct str line, char *out)
 {
 	memcpy(out, line.at, line.len);
@@ -110,7 +99,7 @@ int ledger_merge_credentials(struct str stored, struct str fresh, bool may_add, 
 	while (next_line(&fresh, &line)) {
 		if (!may_add && !has_name_of(stored, line))
 			continue;
-		has_changed |= !has_line(stored, line);
+		has_changed |= !str_has_part(stored, '\n', line);
 		len += write_line(line, merged + len);
 	}
 	if (has_changed)
