@@ -10,7 +10,7 @@
 #include "store/committer.h"
 #include "store/logic/keys/alias.h"
 
-enum { REFUSALS = 64, RANDOMS = 64 };
+enum { REFUSALS = 64 };
 
 /* An account that recently had too large a share of a queue (sharing.c). */
 struct refusal {
@@ -38,8 +38,6 @@ struct ledger {
 	struct buf sealed;	/* what ledger_seal() made last */
 	struct buf *audit_text; /* the engine's, with ENTRY_TEXT_MAX bytes reserved */
 	struct refusal refusals[REFUSALS];
-	int64_t randoms[RANDOMS]; /* drawn together: a system call each would show */
-	size_t randoms_left;
 	struct arena definitions_mem;
 	struct definition_index definitions;
 	bool has_definitions; /* that copy is valid; an engine clears this when it may not be */
@@ -73,8 +71,6 @@ int64_t id_op(const struct operation_id *id);
 int64_t id_first_op_at(int64_t ms);
 int64_t id_random(const struct operation_id *id);
 void id_make(int64_t op, int64_t random, struct operation_id *out_id);
-/* The second half of a new ID. */
-int64_t ledger_next_random(struct ledger *ledger);
 
 /*
  * Read an operation. 0 and *out_record in `mem`; STORE_ABSENT; FAIL_MEMORY (`mem` is full);

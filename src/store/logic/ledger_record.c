@@ -28,15 +28,6 @@ void id_make(int64_t op, int64_t random, struct operation_id *out_id)
 	memcpy(out_id->bytes, halves, sizeof(halves));
 }
 
-int64_t ledger_next_random(struct ledger *ledger)
-{
-	if (!ledger->randoms_left) {
-		env_random(ledger->env, ledger->randoms, sizeof(ledger->randoms));
-		ledger->randoms_left = RANDOMS;
-	}
-	return ledger->randoms[--ledger->randoms_left];
-}
-
 static void copy_flags(const struct ledger_rule *rule, struct store_operation *record)
 {
 	record->is_dispatched = rule->flags & RULE_DISPATCHED;

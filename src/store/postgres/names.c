@@ -14,7 +14,8 @@ static void new_id(struct ledger *ledger, bool has_rule, struct operation_id *ou
 	int64_t next = ((pg->last_op >> COUNTER_SHIFT) + 1) << COUNTER_SHIFT;
 
 	pg->last_op = (now > next ? now : next) | pg->writer.slot << 1 | has_rule;
-	id_make(pg->last_op, ledger_next_random(ledger), out_id);
+	id_make(pg->last_op, 0, out_id);
+	env_random(ledger->env, out_id->bytes + 8, 8);
 }
 
 union pg_key pg_token_name(const struct pg_ledger *pg, struct str account, struct str token)

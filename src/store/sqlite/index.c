@@ -33,7 +33,8 @@ void index_new_id(struct ledger *ledger, bool has_rule, struct operation_id *out
 	if (op_has_rule(op) != has_rule)
 		op++;
 	sqlite->last_op = op;
-	id_make(op, ledger_next_random(ledger), out_id);
+	id_make(op, 0, out_id);
+	env_random(ledger->env, out_id->bytes + 8, 8);
 }
 
 /* Steps SQL_ENTRIES or SQL_ENTRIES_OF. Returns as ledger_step(). */
