@@ -6,7 +6,10 @@
 #include <endian.h>
 
 enum { OID_BYTEA = 17, OID_INT8 = 20, OID_TEXT = 25, OID_BYTEAS = 1001, OID_INT8S = 1016 };
-enum { NAME_SIZE = 16, CURRENCY_SIZE = 3, ARRAY_HEADER_SIZE = 20 };
+enum { CURRENCY_SIZE = 3, ARRAY_HEADER_SIZE = 20 };
+
+static const size_t fixed_sizes[] = {
+	[PG_ID_HALF] = 8, [PG_HASH] = HASH_SIZE, [PG_NAME] = 16, [PG_CURRENCY] = CURRENCY_SIZE};
 
 static bool is_integer(enum pg_type type)
 {
@@ -52,15 +55,13 @@ struct str pg_encode(struct pg_value value, uint64_t *scratch)
 		return encode_integer(*(int *)value.at, scratch);
 	case PG_BOOL:
 		return encode_integer(*(bool *)value.at, scratch);
-	case PG_ID_HALF:
-		return str_of(value.at, sizeof(int64_t));
 	case PG_BYTES:
 	case PG_TEXT:
 		return ((struct str *)value.at)->len ? *(struct str *)value.at : STR("");
+	case PG_ID_HALF:
 	case PG_HASH:
-		return str_of(value.at, HASH_SIZE);
 	case PG_NAME:
-		return str_of(value.at, NAME_SIZE);
+		return str_of(value.at, fixed_sizes[value.type]);
 	case PG_CURRENCY:
 		return str_of(value.at, strnlen(value.at, CURRENCY_SIZE));
 	case PG_ARRAY:
@@ -79,14 +80,6 @@ static int64_t decode_integer(struct str bytes)
 	return (int64_t)number;
 }
 
-static void decode_fixed(struct str bytes, void *out, size_t size)
-{
-	if (bytes.len == size)
-		memcpy(out, bytes.at, size);
-	else
-		memset(out, 0, size);
-}
-
 static int decode(struct str bytes, struct arena *mem, struct pg_value out)
 {
 	switch (out.type) {
@@ -101,17 +94,15 @@ static int decode(struct str bytes, struct arena *mem, struct pg_value out)
 		*(bool *)out.at = decode_integer(bytes) != 0;
 		return 0;
 	case PG_ID_HALF:
-		decode_fixed(bytes, out.at, sizeof(int64_t));
-		return 0;
 	case PG_HASH:
-		decode_fixed(bytes, out.at, HASH_SIZE);
-		return 0;
 	case PG_NAME:
-		decode_fixed(bytes, out.at, NAME_SIZE);
-		return 0;
 	case PG_CURRENCY:
-		decode_fixed(bytes, out.at, CURRENCY_SIZE);
-		((char *)out.at)[CURRENCY_SIZE] = '\0';
+		if (bytes.len == fixed_sizes[out.type])
+			memmove(out.at, bytes.at, bytes.len);
+		else
+			memset(out.at, 0, fixed_sizes[out.type]);
+		if (out.type == PG_CURRENCY)
+			((char *)out.at)[CURRENCY_SIZE] = '\0';
 		return 0;
 	case PG_BYTES:
 	case PG_TEXT:

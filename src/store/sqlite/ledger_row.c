@@ -68,14 +68,21 @@ void ledger_counter_put(struct sqlite_ledger *ledger, int counter, int64_t value
 		*r = RUN(&ledger->base, SQL_COUNTER_PUT, COL(counter), COL(value));
 }
 
+/* False, and zeros: the column has another size. */
+static bool column_fixed(sqlite3_stmt *row, int column, void *out, size_t size)
+{
+	struct str bytes = column_bytes(row, column);
+
+	if (bytes.len == size)
+		memcpy(out, bytes.at, size);
+	else
+		memset(out, 0, size);
+	return bytes.len == size;
+}
+
 bool ledger_column_token(sqlite3_stmt *row, int column, struct token_hash *out_hash)
 {
-	const void *bytes = sqlite3_column_blob(row, column);
-
-	if (!bytes || sqlite3_column_bytes(row, column) != TOKEN_HASH)
-		return false;
-	memcpy(out_hash->bytes, bytes, TOKEN_HASH);
-	return true;
+	return column_fixed(row, column, out_hash->bytes, TOKEN_HASH);
 }
 
 struct str column_bytes(sqlite3_stmt *row, int column)
@@ -85,30 +92,9 @@ struct str column_bytes(sqlite3_stmt *row, int column)
 	return at ? str_of(at, (size_t)sqlite3_column_bytes(row, column)) : STR("");
 }
 
-static struct str column_str(sqlite3_stmt *row, int column, struct arena *mem, bool *is_full)
-{
-	struct str text = column_bytes(row, column);
-
-	*is_full |= mem && text.len && !arena_keep(mem, &text);
-	return text;
-}
-
 void column_hash(sqlite3_stmt *row, int column, struct hash *out_hash)
 {
-	const void *bytes = sqlite3_column_blob(row, column);
-
-	*out_hash = (struct hash){0};
-	if (bytes && sqlite3_column_bytes(row, column) == HASH_SIZE)
-		memcpy(out_hash->bytes, bytes, HASH_SIZE);
-}
-
-static void column_currency(sqlite3_stmt *row, int column, char out[4])
-{
-	const void *bytes = sqlite3_column_blob(row, column);
-
-	memset(out, 0, 4);
-	if (bytes && sqlite3_column_bytes(row, column) == 3)
-		memcpy(out, bytes, 3);
+	column_fixed(row, column, out_hash->bytes, HASH_SIZE);
 }
 
 void bind_blob(sqlite3_stmt *statement, int column, struct str bytes)
@@ -177,6 +163,7 @@ int sql_read(sqlite3_stmt *row, struct arena *mem, const struct cell *cell)
 
 	for (int i = 0;; i++, cell++) {
 		struct stored_text *stored;
+		struct str *text;
 
 		switch (cell->type) {
 		case CELL_64:
@@ -190,7 +177,9 @@ int sql_read(sqlite3_stmt *row, struct arena *mem, const struct cell *cell)
 			*(bool *)cell->at = sqlite3_column_int64(row, i) != 0;
 			break;
 		case CELL_TEXT:
-			*(struct str *)cell->at = column_str(row, i, mem, &is_full);
+			text = cell->at;
+			*text = column_bytes(row, i);
+			is_full |= mem && text->len && !arena_keep(mem, text);
 			break;
 		case CELL_STORED:
 			stored = cell->at;
@@ -201,7 +190,8 @@ int sql_read(sqlite3_stmt *row, struct arena *mem, const struct cell *cell)
 			column_hash(row, i, cell->at);
 			break;
 		case CELL_CURRENCY:
-			column_currency(row, i, cell->at);
+			column_fixed(row, i, cell->at, 3);
+			((char *)cell->at)[3] = '\0';
 			break;
 		case CELL_ID:
 			id_make(sqlite3_column_int64(row, i), sqlite3_column_int64(row, i + 1),

@@ -32,10 +32,12 @@ static int read_attempts(struct ledger *ledger, struct store_command *command, i
 	return r;
 }
 
-/* `list` is bound, and has STORE_WAITERS_LISTED rows at most. */
-static int read_ids(struct ledger *ledger, sqlite3_stmt *list, struct arena *mem,
-		    struct operation_id **out_ids, size_t *out_count)
+/* The statement has STORE_WAITERS_LISTED rows at most. */
+static int read_ids(struct ledger *ledger, enum ledger_statement which,
+		    const struct cell *parameters, struct arena *mem, struct operation_id **out_ids,
+		    size_t *out_count)
 {
+	sqlite3_stmt *list = sql_bind(ledger, which, parameters);
 	int r;
 
 	*out_ids = arena_zalloc(mem, STORE_WAITERS_LISTED * sizeof(**out_ids));
@@ -45,29 +47,6 @@ static int read_ids(struct ledger *ledger, sqlite3_stmt *list, struct arena *mem
 		id_make(sqlite3_column_int64(list, 0), sqlite3_column_int64(list, 1),
 			&(*out_ids)[(*out_count)++]);
 	return r;
-}
-
-/* Those that name it, oldest first. They are of its account: a claim sees to that. */
-static int read_retries(struct ledger *ledger, struct store_command *command,
-			const struct store_operation *record)
-{
-	sqlite3_stmt *list = sql_bind(ledger, SQL_OPERATION_RETRIES,
-				      CELLS(NUM(id_op(&record->id)), NUM(STORE_WAITERS_LISTED)));
-
-	if (!claim_may_retry(record))
-		return 0;
-	return read_ids(ledger, list, command->mem, &command->find.retries,
-			&command->find.retry_count);
-}
-
-static int read_alike(struct ledger *ledger, struct store_command *command, int64_t op)
-{
-	sqlite3_stmt *list =
-		sql_bind(ledger, SQL_APPROVAL_ALIKE,
-			 CELLS(COL(command->question->alike), COL(op), NUM(STORE_WAITERS_LISTED)));
-
-	return read_ids(ledger, list, command->mem, &command->find.alike,
-			&command->find.alike_count);
 }
 
 static int read_previous(struct ledger *ledger, struct store_command *command,
@@ -89,7 +68,6 @@ static int read_identical(struct ledger *ledger, struct store_command *command,
 			  const struct store_operation *record)
 {
 	struct store_identical *out = &command->find.identical;
-	sqlite3_stmt *list;
 	int64_t flags = 0;
 	int r;
 
@@ -102,23 +80,29 @@ static int read_identical(struct ledger *ledger, struct store_command *command,
 	out->is_reported = flags & RULE_REPORTED;
 	if (r < 0)
 		return r;
-	list = sql_bind(ledger, SQL_APPROVAL_UNKNOWNS,
+	return read_ids(ledger, SQL_APPROVAL_UNKNOWNS,
 			CELLS(COL(record->account), NUM(id_op(&record->id)), NUM(id_op(&out->id)),
-			      NUM(STORE_WAITERS_LISTED)));
-	return read_ids(ledger, list, command->mem, &command->find.unknowns,
-			&command->find.unknown_count);
+			      NUM(STORE_WAITERS_LISTED)),
+			command->mem, &command->find.unknowns, &command->find.unknown_count);
 }
 
 int sqlite_list_related(struct ledger *ledger, struct store_command *command,
 			const struct store_operation *record)
 {
-	int r = read_attempts(ledger, command, id_op(&record->id));
+	struct store_find *find = &command->find;
+	int64_t op = id_op(&record->id);
+	int r = read_attempts(ledger, command, op);
 
-	if (r == 0)
-		r = read_retries(ledger, command, record);
+	/* Those that name it, oldest first. They are of its account: a claim sees to that. */
+	if (r == 0 && claim_may_retry(record))
+		r = read_ids(ledger, SQL_OPERATION_RETRIES,
+			     CELLS(COL(op), NUM(STORE_WAITERS_LISTED)), command->mem,
+			     &find->retries, &find->retry_count);
 	if (r < 0 || !record->is_asked)
 		return r;
-	r = read_alike(ledger, command, id_op(&record->id));
+	r = read_ids(ledger, SQL_APPROVAL_ALIKE,
+		     CELLS(COL(command->question->alike), COL(op), NUM(STORE_WAITERS_LISTED)),
+		     command->mem, &find->alike, &find->alike_count);
 	if (r == 0)
 		r = read_identical(ledger, command, record);
 	return r == 0 ? read_previous(ledger, command, record) : r;
