@@ -155,6 +155,11 @@ bool claim_has_rule(const struct store_command *command);
 /* The first `limit` of a line, in their order. Returns how many. */
 [[nodiscard]] int ledger_read_line(struct ledger *ledger, int64_t key, struct row_hit *out_hits,
 				   int limit);
+/* Completes a listed lock that has its account. Waiters of an account that is not listed are left
+ * out. */
+[[nodiscard]] int ledger_describe_lock(struct ledger *ledger, struct store_command *command,
+				       const struct ledger_lock *row, const struct row_hit *line,
+				       int count, struct store_lock *lock);
 /* Puts a write with RULE_REQUEUED at the back of the queue, and updates record->due_ms. */
 [[nodiscard]] int ledger_requeue(struct ledger *ledger, int64_t key,
 				 struct store_operation *record);

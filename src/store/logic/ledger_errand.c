@@ -69,12 +69,6 @@ static int read_sealed(struct ledger *ledger, int64_t op, struct str sealed, str
 	return 0;
 }
 
-static bool copy(struct arena *mem, struct str *text)
-{
-	*text = text->len ? arena_str(mem, *text) : STR("");
-	return text->at != NULL;
-}
-
 /* None is no failure: *out_request is zeroed. */
 int ledger_read_request(struct ledger *ledger, int64_t op, struct arena *mem,
 			struct store_request *out_request)
@@ -87,13 +81,13 @@ int ledger_read_request(struct ledger *ledger, int64_t op, struct arena *mem,
 	*out_request = (struct store_request){0};
 	if (r != 0)
 		return r < 0 ? r : 0;
-	if (!copy(mem, &row.method) || !copy(mem, &row.key_place) ||
+	if (!arena_keep(mem, &row.method) || !arena_keep(mem, &row.key_place) ||
 	    ledger_decrypt_path(ledger, mem, &row.key_place) != 0)
 		return FAIL_MEMORY;
 	if (is_sealed)
 		r = read_sealed(ledger, op, row.body, mem, &row);
-	else if (!copy(mem, &row.target) || !copy(mem, &row.headers) || !copy(mem, &row.body) ||
-		 !copy(mem, &row.lookup))
+	else if (!arena_keep(mem, &row.target) || !arena_keep(mem, &row.headers) ||
+		 !arena_keep(mem, &row.body) || !arena_keep(mem, &row.lookup))
 		r = FAIL_MEMORY;
 	if (r == 0)
 		*out_request = row;

@@ -217,3 +217,25 @@ int ledger_release(struct ledger *ledger, struct store_command *command)
 	command->view.holder = (struct operation_id){0};
 	return r;
 }
+
+int ledger_describe_lock(struct ledger *ledger, struct store_command *command,
+			 const struct ledger_lock *row, const struct row_hit *line, int count,
+			 struct store_lock *lock)
+{
+	int r = 0;
+
+	lock->name = arena_str(command->mem, row->name);
+	lock->waiters = arena_zalloc(command->mem, STORE_WAITERS_LISTED * sizeof(*lock->waiters));
+	if (!lock->account.at || !lock->name.at || !lock->waiters)
+		return FAIL_MEMORY;
+	lock->version = row->version;
+	lock->fence = row->fence;
+	lock->is_held = row->holder != 0;
+	lock->since_ms = row->holder ? row->since_ms : 0;
+	for (int i = 0; r >= 0 && i < count; i++) {
+		r = ledger_id_of(ledger, line[i].key, command->page.filter_account,
+				 &lock->waiters[lock->waiter_count]);
+		lock->waiter_count += r == 0;
+	}
+	return MIN(r, 0);
+}

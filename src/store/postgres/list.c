@@ -140,27 +140,13 @@ static int add_lock(struct ledger *ledger, struct store_command *command, int64_
 			ledger, row->lock.holder ? row->lock.holder : line->key, NULL, &first);
 	if (r != 0)
 		return r;
-	*lock = (struct store_lock){
-		.account = arena_str(command->mem, first.account),
-		.name = arena_str(command->mem, row->lock.name),
-		.version = row->lock.version,
-		.fence = row->lock.fence,
-		.is_held = row->lock.holder != 0,
-		.waiters = arena_zalloc(command->mem, STORE_WAITERS_LISTED * sizeof(first.id)),
-		.waiting = (size_t)row->waiting,
-	};
-	if (!lock->account.at || !lock->name.at || !lock->waiters)
-		return FAIL_MEMORY;
-	if (lock->is_held) {
+	*lock = (struct store_lock){.account = arena_str(command->mem, first.account),
+				    .waiting = (size_t)row->waiting};
+	if (row->lock.holder) {
 		lock->holder = first.id;
 		lock->holder_state = first.state;
-		lock->since_ms = row->lock.since_ms;
 	}
-	for (int i = 0; r >= 0 && i < count; i++) {
-		r = ledger_id_of(ledger, line[i].key, command->page.filter_account,
-				 &lock->waiters[lock->waiter_count]);
-		lock->waiter_count += r == 0;
-	}
+	r = ledger_describe_lock(ledger, command, &row->lock, line, count, lock);
 	command->locks.lock_count += /* it may have changed hands */
 		is_visible(command, first.account) || lock->waiting;
 	return r;

@@ -3,41 +3,6 @@
 
 #include "base/err.h"
 
-/* The waiters that `account` (empty: any) may see: a global lock has those of others too. */
-static int list_waiters(struct ledger *ledger, int64_t key, struct str account,
-			struct store_lock *lock)
-{
-	struct row_hit hits[STORE_WAITERS_LISTED];
-	int count = ledger_read_line(ledger, key, hits, STORE_WAITERS_LISTED), r = count;
-
-	for (int i = 0; r >= 0 && i < count; i++) {
-		r = ledger_id_of(ledger, hits[i].key, account, &lock->waiters[lock->waiter_count]);
-		lock->waiter_count += r == 0;
-	}
-	return r < 0 ? r : 0;
-}
-
-/* Name, numbers and the line of a lock whose key and account are known. */
-static int fill_lock(struct ledger *ledger, int64_t key, struct str account, struct arena *mem,
-		     struct store_lock *lock)
-{
-	struct ledger_lock row;
-	int r = ledger->rows->lock_get(ledger, key, &row);
-
-	if (r != 0)
-		return r < 0 ? r : fail(FAIL_UNPLANNED);
-	lock->name = arena_str(mem, row.name);
-	lock->waiters = arena_zalloc(mem, STORE_WAITERS_LISTED * sizeof(*lock->waiters));
-	if (!lock->name.at || !lock->waiters)
-		return FAIL_MEMORY;
-	lock->version = row.version;
-	lock->fence = row.fence;
-	lock->is_held = row.holder != 0;
-	lock->since_ms = row.holder ? row.since_ms : 0;
-	r = list_waiters(ledger, key, account, lock);
-	return r == 0 ? GET(ledger, SQL_LINE_COUNT, key, COL(lock->waiting)) : r;
-}
-
 static bool is_wanted(sqlite3_stmt *row, const struct store_command *command)
 {
 	return !command->page.filter_account.len ||
@@ -49,17 +14,23 @@ static int add_lock(struct ledger *ledger, struct store_command *command, sqlite
 		    bool is_held)
 {
 	struct store_lock *lock = &command->locks.locks[command->locks.lock_count];
-	int r;
+	struct row_hit line[STORE_WAITERS_LISTED];
+	int64_t key = sqlite3_column_int64(row, 0);
+	struct ledger_lock stored;
+	int r = ledger_read_line(ledger, key, line, STORE_WAITERS_LISTED), count = r;
 
 	if (is_held) {
 		id_make(sqlite3_column_int64(row, 2), sqlite3_column_int64(row, 3), &lock->holder);
 		lock->holder_state = (enum operation_state)sqlite3_column_int(row, 4);
 	}
 	lock->account = arena_str(command->mem, column_bytes(row, 1));
-	if (!lock->account.at)
-		return FAIL_MEMORY;
-	r = fill_lock(ledger, sqlite3_column_int64(row, 0), command->page.filter_account,
-		      command->mem, lock);
+	if (r >= 0)
+		r = ledger->rows->lock_get(ledger, key, &stored);
+	if (r != 0)
+		return r < 0 ? r : fail(FAIL_UNPLANNED);
+	r = ledger_describe_lock(ledger, command, &stored, line, count, lock);
+	if (r == 0)
+		r = GET(ledger, SQL_LINE_COUNT, key, COL(lock->waiting));
 	command->locks.lock_count += r == 0;
 	return r;
 }
