@@ -31,6 +31,7 @@ foreach file : [
     'test_redirect.c',
     'test_request_pattern.c',
     'test_secret.c',
+    'test_text.c',
     'test_token.c',
     'test_webhook.c',
   ]
