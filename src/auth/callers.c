@@ -254,7 +254,7 @@ static int caller_of(const struct key_record *record, int64_t now_ms, struct are
 	};
 	int r = standing(record, now_ms);
 
-	if (r == 0 && !key_caller_keep(mem, &caller))
+	if (r == 0 && !key_caller_copy(mem, &caller, &caller))
 		r = FAIL_MEMORY; /* a client can bring it about: not logged */
 	if (r == 0)
 		*out_caller = caller;

@@ -85,11 +85,12 @@ bool key_actions_keep(struct arena *mem, struct str **actions, size_t count)
 	return true;
 }
 
-bool key_caller_keep(struct arena *mem, struct caller *caller)
+bool key_caller_copy(struct arena *mem, const struct caller *from, struct caller *out_caller)
 {
-	return arena_keep(mem, &caller->account) && arena_keep(mem, &caller->agent) &&
-	       arena_keep(mem, &caller->credential) && arena_keep(mem, &caller->task) &&
-	       key_actions_keep(mem, &caller->actions, caller->action_count);
+	*out_caller = *from;
+	return arena_keep(mem, &out_caller->account) && arena_keep(mem, &out_caller->agent) &&
+	       arena_keep(mem, &out_caller->credential) && arena_keep(mem, &out_caller->task) &&
+	       key_actions_keep(mem, &out_caller->actions, out_caller->action_count);
 }
 
 /*

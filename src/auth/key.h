@@ -60,9 +60,10 @@ bool key_id_is_whole(struct str text);
 
 void key_digest(struct str text, struct hash *out_digest);
 
-/* Replace patterns, or all of a caller's names, with copies in `mem`. False: no room. */
+/* Replace patterns with copies in `mem`. False: no room. */
 bool key_actions_keep(struct arena *mem, struct str **actions, size_t count);
-bool key_caller_keep(struct arena *mem, struct caller *caller);
+/* A copy with its own strings in `mem`. False: no room. */
+bool key_caller_copy(struct arena *mem, const struct caller *from, struct caller *out_caller);
 
 /* The record as JSON, appended; the digest with it. */
 void key_record_write(const struct key_record *record, struct buf *out);

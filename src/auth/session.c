@@ -41,14 +41,6 @@ void session_draw_secret(const struct env *env, char out_text[SESSION_TEXT + 1])
 	sodium_memzero(bytes, sizeof(bytes));
 }
 
-/* -- whose it is ------------------------------------------------------------------- */
-
-bool session_caller_copy(struct arena *mem, const struct caller *from, struct caller *out_caller)
-{
-	*out_caller = *from;
-	return key_caller_keep(mem, out_caller);
-}
-
 /* -- sessions ---------------------------------------------------------------------- */
 
 static bool is_over(const struct session *session, int64_t now_ms)
@@ -92,7 +84,7 @@ static struct session *new_session(const struct caller *caller)
 		return NULL;
 	arena_init(&session->mem, SESSION_MEMORY);
 	list_init(&session->link);
-	if (session_caller_copy(&session->mem, caller, &session->caller))
+	if (key_caller_copy(&session->mem, caller, &session->caller))
 		return session;
 	arena_fini(&session->mem);
 	free(session);

@@ -100,9 +100,6 @@ bool session_is_meant(const struct session *session, struct str csrf);
 
 void session_end(struct sessions *sessions, struct session *session);
 
-/* A copy with its own strings in `mem`. False: there is no room. */
-bool session_caller_copy(struct arena *mem, const struct caller *from, struct caller *out_caller);
-
 /* A random cookie, CSRF token or link. */
 void session_draw_secret(const struct env *env, char out_text[SESSION_TEXT + 1]);
 

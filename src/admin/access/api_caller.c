@@ -70,7 +70,7 @@ bool api_credential_holds(const struct admin *admin, struct exchange *exchange,
 	const struct gate *gate = admin->gate;
 
 	if (str_equal(signed_in->credential, api_operator.credential))
-		return session_caller_copy(&exchange->mem, signed_in, out_caller);
+		return key_caller_copy(&exchange->mem, signed_in, out_caller);
 	return callers_find_id(gate->callers, signed_in->credential, env_wall_ms(gate->env),
 			       &exchange->mem, out_caller) == 0;
 }
