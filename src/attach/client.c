@@ -12,6 +12,7 @@
 #include "attach/upgrade.h"
 #include "base/env.h"
 #include "base/exec.h"
+#include "base/file_io.h"
 #include "base/file_owner.h"
 #include "config/store_variables.h"
 #include "store/directory.h"
@@ -51,12 +52,9 @@ static enum attach_status failed(struct attach_client *attach, const char *why)
 
 bool attach_is_store_locked(int directory)
 {
-	int fd = openat(directory, "lock", O_RDONLY | O_CLOEXEC);
-	bool is_locked = fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) != 0;
+	[[gnu::cleanup(file_close)]] int fd = openat(directory, "lock", O_RDONLY | O_CLOEXEC);
 
-	if (fd >= 0)
-		close(fd);
-	return is_locked;
+	return fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) != 0;
 }
 
 bool attach_keeps_gateway(void)
@@ -66,28 +64,23 @@ bool attach_keeps_gateway(void)
 
 bool attach_is_background(int directory)
 {
-	int fd = openat(directory, "gate.json", O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-	char text[ADDRESSES_FILE_MAX];
-	ssize_t len = fd < 0 ? 0 : read(fd, text, sizeof(text));
-	struct json_value *listen = NULL;
+	char room[ADDRESSES_FILE_MAX];
+	struct str text = file_read_start(directory, "gate.json", O_NONBLOCK, room, sizeof(room));
 	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = ADDRESSES_MEMORY};
+	struct json_value *listen =
+		text.len ? json_member(json_parse(text, &mem), STR("listen")) : NULL;
 
-	if (fd >= 0)
-		close(fd);
-	if (len > 0)
-		listen = json_member(json_parse(str_of(text, (size_t)len), &mem), STR("listen"));
 	return listen && listen->type == JSON_STRING && !listen->string.len;
 }
 
 bool attach_choose_serve(struct attach_client *attach, const char *data)
 {
 	bool is_possible = data && !getenv(ATTACH_DRILL_VARIABLE);
-	int directory = is_possible ? open(data, O_PATH | O_DIRECTORY | O_CLOEXEC) : -1;
+	[[gnu::cleanup(file_close)]] int directory =
+		is_possible ? open(data, O_PATH | O_DIRECTORY | O_CLOEXEC) : -1;
 	bool has_serve = directory >= 0 && attach_is_store_locked(directory) &&
 			 !attach_is_background(directory);
 
-	if (directory >= 0)
-		close(directory);
 	if (has_serve)
 		attach->may_start = false;
 	return has_serve;
@@ -412,27 +405,21 @@ static enum attach_status connect_or_start(struct attach_client *attach, int dir
 
 enum attach_status attach_connect(struct attach_client *attach)
 {
-	enum attach_status status;
-	int directory, turn;
+	[[gnu::cleanup(file_close)]] int directory = -1, turn = -1;
+	struct upgrade upgrade = {.attach = attach, .turn = -1};
+	const char *why;
 
 	if (access("/proc/self", F_OK) != 0)
 		return failed(attach, "/proc is missing; mount it in this container or sandbox");
-	directory = open(attach->data, O_PATH | O_DIRECTORY | O_CLOEXEC);
+	upgrade.directory = directory = open(attach->data, O_PATH | O_DIRECTORY | O_CLOEXEC);
 	if (directory < 0)
 		return failed(attach, strerror(errno));
 	turn = file_owner_open(directory, ATTACH_FILE, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC,
 			       0600);
-	if (turn >= 0) {
-		status = connect_or_start(attach, directory, turn);
-		close(turn);
-	} else {
-		struct upgrade upgrade = {.attach = attach, .directory = directory, .turn = -1};
-		const char *why = strerror(errno);
-
-		status = upgrade_try_attach(&upgrade) ? attach->reply.status : failed(attach, why);
-	}
-	close(directory);
-	return status;
+	if (turn >= 0)
+		return connect_or_start(attach, directory, turn);
+	why = strerror(errno);
+	return upgrade_try_attach(&upgrade) ? attach->reply.status : failed(attach, why);
 }
 
 /* NULL once the store is free. Otherwise why it is not. */
@@ -454,17 +441,14 @@ static const char *stop_when_idle(struct upgrade *upgrade, struct attach_reply *
 
 enum attach_status attach_stop(struct attach_client *attach)
 {
-	struct upgrade upgrade = {.attach = attach, .turn = -1, .is_stop = true};
+	[[gnu::cleanup(file_close)]] int directory =
+		open(attach->data, O_PATH | O_DIRECTORY | O_CLOEXEC);
+	struct upgrade upgrade = {attach, directory, .turn = -1, .is_stop = true};
 	struct attach_reply reply = {0};
-	const char *why;
+	const char *why = errno == ENOENT ? NULL : strerror(errno);
 
-	upgrade.directory = open(attach->data, O_PATH | O_DIRECTORY | O_CLOEXEC);
-	if (upgrade.directory < 0) {
-		why = errno == ENOENT ? NULL : strerror(errno);
-	} else {
+	if (directory >= 0)
 		why = stop_when_idle(&upgrade, &reply);
-		close(upgrade.directory);
-	}
 	return why ? attach_reply_set(&attach->reply, ATTACH_FAILED,
 				      "cannot stop the gateway in %s: %s", attach->data, why)
 		   : ATTACH_OK;

@@ -11,6 +11,7 @@
 #include "attach/record.h"
 #include "auth/session.h"
 #include "base/err.h"
+#include "base/file_io.h"
 #include "config/store_variables.h"
 #include "gate/background/background.h"
 #include "gate/background/pending_sends.h"
@@ -72,11 +73,10 @@ static int open_socket(struct attach_listener *listener)
 /* An operator's command holds a shared lock on the directory. */
 static bool has_operator(const struct attach_listener *listener)
 {
-	int fd = openat(listener->directory_fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	[[gnu::cleanup(file_close)]] int fd =
+		openat(listener->directory_fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	bool is_held = fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK;
 
-	if (fd >= 0)
-		close(fd);
 	return is_held ||
 	       (listener->has_console && (sessions_have_link(listener->admin->sessions) ||
 					  peers_has_sessions(listener->gate)));

@@ -9,6 +9,7 @@
 
 #include "attach/client.h"
 #include "base/buf.h"
+#include "base/file_io.h"
 
 #include <fcntl.h>
 #include <stdio.h>
@@ -28,16 +29,11 @@ static void read_record(const char *data, struct remembered *out)
 {
 	const char **fields = out->fields;
 	char path[PATH_MAX];
-	int fd = -1;
 
 	memset(out->text, 0, sizeof(out->text));
 	if (snprintf(path, sizeof(path), "%s/" ATTACH_FILE, data) < (int)sizeof(path))
-		fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
-	if (fd >= 0) {
-		if (read(fd, out->text, sizeof(out->text) - FIELD_COUNT) < 0)
-			out->text[0] = '\0';
-		close(fd);
-	}
+		file_read_start(AT_FDCWD, path, O_NOFOLLOW, out->text,
+				sizeof(out->text) - FIELD_COUNT);
 	for (size_t i = 0; i < FIELD_COUNT; i++)
 		fields[i] = i ? fields[i - 1] + strlen(fields[i - 1]) + 1 : out->text;
 	if (strcmp(fields[MARK], MARK_TEXT) != 0)

@@ -8,6 +8,7 @@
 
 #include "attach/client.h"
 #include "attach/remembered.h"
+#include "base/file_io.h"
 #include "base/file_owner.h"
 #include "config/mcp.h"
 #include "config/project.h"
@@ -168,7 +169,7 @@ void attach_settings_remember(const struct attach_listener *listener,
 			      const struct attach_hello *hello)
 {
 	struct attach_hello last = {0};
-	int fd;
+	[[gnu::cleanup(file_close)]] int fd = -1;
 
 	if (!listener->gate->overrides.is_background ||
 	    !(attach_is_session(hello) || hello->purpose == ATTACH_RUN) || !hello->config[0])
@@ -182,6 +183,4 @@ void attach_settings_remember(const struct attach_listener *listener,
 	if (fd < 0 || !attach_remember(fd, listener->hub.data, hello))
 		log_note(listener->gate->log, LOG_WARNING, "control-socket-failed", "what",
 			 "cannot record the configuration file in the data directory");
-	if (fd >= 0)
-		close(fd);
 }

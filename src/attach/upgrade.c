@@ -9,6 +9,7 @@
 #include "attach/upgrade.h"
 
 #include "base/env.h"
+#include "base/file_io.h"
 #include "base/shell_word.h"
 #include "config/store_variables.h"
 #include "store/cluster/cluster.h"
@@ -33,10 +34,8 @@ static bool ask(const struct upgrade *upgrade, enum attach_purpose purpose,
 	const struct sockaddr_un address =
 		attach_socket_address(upgrade->directory, ATTACH_SOCKET_FILE);
 	const struct attach_hello hello = {.purpose = purpose, .is_stop = upgrade->is_stop};
-	int fd = attach_call(&address, &hello, NULL, out);
+	[[gnu::cleanup(file_close)]] int fd = attach_call(&address, &hello, NULL, out);
 
-	if (fd >= 0)
-		close(fd);
 	return fd >= 0;
 }
 

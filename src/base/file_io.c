@@ -4,6 +4,7 @@
 #include "base/err.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <string.h>
 #include <sys/param.h>
 #include <unistd.h>
@@ -43,6 +44,14 @@ bool file_write_all(int fd, struct str bytes)
 	return true;
 }
 
+struct str file_read_start(int directory, const char *path, int flags, char *out, size_t size)
+{
+	[[gnu::cleanup(file_close)]] int fd = openat(directory, path, O_RDONLY | O_CLOEXEC | flags);
+	ssize_t len = fd < 0 ? -1 : read(fd, out, size);
+
+	return len < 0 ? (struct str){0} : str_of(out, (size_t)len);
+}
+
 void file_close(const int *fd)
 {
 	int error = errno;
@@ -50,4 +59,10 @@ void file_close(const int *fd)
 	if (*fd >= 0)
 		close(*fd);
 	errno = error;
+}
+
+void file_close_directory(DIR *const *directory)
+{
+	if (*directory)
+		closedir(*directory);
 }

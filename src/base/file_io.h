@@ -4,6 +4,8 @@
 
 #include "base/buf.h"
 
+#include <dirent.h>
+
 /*
  * Appends the rest of the file. It leaves no other copy, so the file may be a secret.
  *   0            the file has ended
@@ -13,10 +15,14 @@
  */
 [[nodiscard]] int file_read_all(int fd, struct buf *out);
 
+/* Opens a small file, with O_RDONLY and `flags`, and reads once. `at` NULL: see errno. */
+struct str file_read_start(int directory, const char *path, int flags, char *out, size_t size);
+
+/* For [[gnu::cleanup]]. They accept -1 and NULL. Closing a descriptor keeps errno. */
+void file_close(const int *fd);
+void file_close_directory(DIR *const *directory);
+
 /* False: see errno. */
 [[nodiscard]] bool file_write_all(int fd, struct str bytes);
-
-/* For [[gnu::cleanup]]: closes *fd unless it is negative, and keeps errno. */
-void file_close(const int *fd);
 
 #endif

@@ -302,34 +302,23 @@ bool host_file_may_be_synced(const char *path)
 	return false;
 }
 
-static const char *read_content(int fd, struct host_file *file)
+const char *host_file_read(const char *path, struct host_file *out)
 {
+	[[gnu::cleanup(file_close)]] int fd =
+		realpath(path, out->path) ? open(out->path, O_RDONLY | O_NONBLOCK | O_CLOEXEC) : -1;
 	int r;
 
-	if (fstat(fd, &file->status) != 0)
+	buf_init(&out->content, HOST_FILE_MAX);
+	if (fd < 0 || fstat(fd, &out->status) != 0)
 		return strerror(errno);
-	if (!S_ISREG(file->status.st_mode))
+	if (!S_ISREG(out->status.st_mode))
 		return "it is not a regular file";
-	r = file_read_all(fd, &file->content);
+	r = file_read_all(fd, &out->content);
 	if (r == FAIL_LIMIT)
 		return "it is larger than 128 MiB";
 	if (r == FAIL_MEMORY)
 		return "there is not enough memory; free some, or raise the limit (ulimit -v)";
 	return r != 0 ? strerror(errno) : NULL;
-}
-
-const char *host_file_read(const char *path, struct host_file *out)
-{
-	const char *error;
-	int fd;
-
-	buf_init(&out->content, HOST_FILE_MAX);
-	fd = realpath(path, out->path) ? open(out->path, O_RDONLY | O_NONBLOCK | O_CLOEXEC) : -1;
-	if (fd < 0)
-		return strerror(errno);
-	error = read_content(fd, out);
-	close(fd);
-	return error;
 }
 
 static bool copy_permissions(const struct host_file *file, int fd)

@@ -2,6 +2,7 @@
 #include "mcp/process/launch.h"
 
 #include "attach/client.h"
+#include "base/file_io.h"
 #include "base/file_owner.h"
 #include "config/version.h"
 #include "mcp/process/scope.h"
@@ -46,13 +47,9 @@ void mcp_launch_save(const char *data, int64_t scope, char *const *command)
 struct str mcp_launch_load(const char *data, int64_t scope, struct arena *mem)
 {
 	char *record = arena_alloc(mem, MCP_LAUNCH_MAX);
-	int fd = record ? open_record(data, scope, O_RDONLY) : -1;
-	ssize_t len;
+	[[gnu::cleanup(file_close)]] int fd = record ? open_record(data, scope, O_RDONLY) : -1;
+	ssize_t len = fd < 0 ? 0 : read(fd, record, MCP_LAUNCH_MAX);
 
-	if (fd < 0)
-		return STR("");
-	len = read(fd, record, MCP_LAUNCH_MAX);
-	close(fd);
 	return len > 0 && !record[len - 1] ? str_of(record, (size_t)len) : STR("");
 }
 

@@ -12,6 +12,7 @@
 
 #include "base/env.h"
 #include "base/exec.h"
+#include "base/file_io.h"
 #include "proxy/process/procfs.h"
 
 #include <errno.h>
@@ -56,18 +57,15 @@ bool child_fork_supervisor(struct child *child)
 /* They are the command's, and may be a lock or a pipe that another process waits for. */
 static void close_inherited(void)
 {
-	DIR *descriptors = opendir("/proc/self/fd");
+	[[gnu::cleanup(file_close_directory)]] DIR *descriptors = opendir("/proc/self/fd");
 	const struct dirent *entry;
 	uint64_t fd;
 
-	if (!descriptors)
-		return;
-	while ((entry = readdir(descriptors))) {
+	while (descriptors && (entry = readdir(descriptors))) {
 		if (str_to_u64(str_from(entry->d_name), INT32_MAX, &fd) && fd > STDERR_FILENO &&
 		    fcntl((int)fd, F_GETFD) == 0)
 			close((int)fd);
 	}
-	closedir(descriptors);
 }
 
 /* SIGKILL cannot be passed on, so the kernel sends it when this process dies. */
@@ -92,14 +90,13 @@ bool child_fork(struct child *child)
  */
 static void leave_job(void)
 {
-	int terminal = open("/dev/tty", O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	[[gnu::cleanup(file_close)]] int terminal =
+		open("/dev/tty", O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 
 	if (terminal >= 0 || env_is_host())
 		setsid();
 	else
 		setpgid(0, 0);
-	if (terminal >= 0)
-		close(terminal);
 }
 
 int child_start(struct child *child, char *const *command, char *const *variables)
@@ -139,12 +136,9 @@ static void suffer(int number)
 
 static bool is_in_foreground(void)
 {
-	int terminal = open("/dev/tty", O_RDONLY | O_CLOEXEC);
-	bool is_ours = terminal >= 0 && tcgetpgrp(terminal) == getpgrp();
+	[[gnu::cleanup(file_close)]] int terminal = open("/dev/tty", O_RDONLY | O_CLOEXEC);
 
-	if (terminal >= 0)
-		close(terminal);
-	return is_ours;
+	return terminal >= 0 && tcgetpgrp(terminal) == getpgrp();
 }
 
 static void on_signal(int number, siginfo_t *info, void *context)

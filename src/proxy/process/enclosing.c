@@ -7,6 +7,7 @@
 #include "proxy/process/enclosing.h"
 
 #include "attach/client.h"
+#include "base/file_io.h"
 #include "config/store_variables.h"
 #include "config/version.h"
 #include "proxy/process/java.h"
@@ -150,7 +151,7 @@ void enclosing_offer_end(struct enclosing_offer *offer)
 /* False unless `pid` is a run, and its whole offer has arrived. */
 static bool ask(pid_t pid, char out[OFFER_MAX])
 {
-	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	[[gnu::cleanup(file_close)]] int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	struct sockaddr_un address;
 	socklen_t size = address_of(pid, &address);
 	ssize_t len = 0;
@@ -160,7 +161,6 @@ static bool ask(pid_t pid, char out[OFFER_MAX])
 	limit_waits(fd);
 	if (connect(fd, (struct sockaddr *)&address, size) == 0 && own_peer(fd) == pid)
 		len = recv(fd, out, OFFER_MAX, MSG_WAITALL);
-	close(fd);
 	return len >= 2 && !out[len - 1] && !out[len - 2];
 }
 

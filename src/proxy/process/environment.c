@@ -112,7 +112,7 @@ static int write_file(struct environment *environment, const char *variable, str
 	if (!variable)
 		roots_add_usual(&roots);
 	else if (environment_is_set(variable))
-		roots_add_variable(variable, &roots);
+		roots_add_path(getenv(variable), &roots);
 	else
 		roots_add_users(&roots);
 	is_done = file_write_all(fd, buf_str(&roots)) && file_write_all(fd, ca_pem);
@@ -161,17 +161,15 @@ static bool put_wget(struct environment *environment)
 	int fd = roots.at ? run_files_add(&environment->files, path.at, 0600) : -1;
 	struct stat status = {.st_mode = S_IROTH};
 	bool is_done;
-	int system;
+	[[gnu::cleanup(file_close)]] int system = -1;
 
 	if (fd < 0)
 		return false;
 	is_done = dprintf(fd, "ca_certificate = %s\n", roots.at) > 0;
 	system = open(named ? named : "/etc/wgetrc", O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-	if (system >= 0) {
+	if (system >= 0)
 		is_done = is_done && fstat(system, &status) == 0 &&
 			  (!S_ISREG(status.st_mode) || sendfile(fd, system, NULL, ROOTS_MAX) >= 0);
-		close(system);
-	}
 	if (status.st_mode & S_IROTH) /* otherwise it may hold a password */
 		is_done = is_done && fchmod(fd, S_ISVTX | 0644) == 0;
 	return is_done && put(environment, "SYSTEM_WGETRC", path);

@@ -164,7 +164,7 @@ static bool is_transfer(pid_t pid)
 /* A process can have the run's variables without descending from it, as in an older tmux server. */
 static void add_of_transfers(const char *path, struct buf *out)
 {
-	DIR *processes = opendir("/proc");
+	[[gnu::cleanup(file_close_directory)]] DIR *processes = opendir("/proc");
 	char *text = malloc(ENVIRONMENT_SIZE);
 	const struct dirent *entry;
 
@@ -183,8 +183,6 @@ static void add_of_transfers(const char *path, struct buf *out)
 			add_configured((pid_t)pid, environment, out);
 	}
 	free(text);
-	if (processes)
-		closedir(processes);
 }
 
 /* The path changes first, so every process that gets the old file is already there to be found. */

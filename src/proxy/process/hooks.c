@@ -106,14 +106,12 @@ static bool make_own_directory(const char *path)
 
 static bool holds(const char *path, struct str text)
 {
-	int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-	char *bytes = fd >= 0 ? malloc(text.len + 1) : NULL;
-	bool is_same = bytes && read(fd, bytes, text.len + 1) == (ssize_t)text.len &&
-		       memcmp(bytes, text.at, text.len) == 0;
+	char *room = malloc(text.len + 1);
+	bool is_same =
+		room && str_equal(text, file_read_start(AT_FDCWD, path, O_NOFOLLOW | O_NONBLOCK,
+							room, text.len + 1));
 
-	free(bytes);
-	if (fd >= 0)
-		close(fd);
+	free(room);
 	return is_same;
 }
 
@@ -346,14 +344,12 @@ static bool is_visible(const char *pipe)
 static bool has_ended(struct str entry)
 {
 	char path[HOOKS_PATH_SIZE];
-	int fd;
+	[[gnu::cleanup(file_close)]] int fd = -1;
 
 	for (int i = 0; i < FIELD_PIPE; i++)
 		entry = str_after(entry, STR(" "));
 	snprintf(path, sizeof(path), "%.*s", STR_ARG(str_before(entry, ' ')));
 	fd = open(path, O_WRONLY | O_NONBLOCK | O_CLOEXEC);
-	if (fd >= 0)
-		close(fd);
 	return fd < 0 &&
 	       (errno == ENXIO || (errno == ENOENT && path[0] == '/' && is_visible(path)));
 }
@@ -387,29 +383,25 @@ static void sweep_run(int directory, const char *name)
 static bool take_turn_to_sweep(int directory, time_t now_s)
 {
 	struct stat status;
-	int fd;
+	[[gnu::cleanup(file_close)]] int fd = -1;
 
 	if (fstatat(directory, "swept", &status, 0) == 0 && status.st_mtime <= now_s &&
 	    status.st_mtime > now_s - SWEEP_EVERY_S)
 		return false;
 	fd = openat(directory, "swept", O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0644);
-	if (fd >= 0) {
+	if (fd >= 0)
 		futimens(fd, NULL);
-		close(fd);
-	}
 	return true;
 }
 
 /* A new directory may not be locked yet. */
 static void sweep(const char *path, time_t now_s)
 {
-	DIR *directory = opendir(path);
+	[[gnu::cleanup(file_close_directory)]] DIR *directory = opendir(path);
 	bool is_due = directory && take_turn_to_sweep(dirfd(directory), now_s);
 	const struct dirent *entry;
 	struct stat status;
 
-	if (!directory)
-		return;
 	while (is_due && (entry = readdir(directory))) {
 		if (!str_starts_with(str_from(entry->d_name), STR(HOOKS_RUN_PREFIX)) ||
 		    fstatat(dirfd(directory), entry->d_name, &status, AT_SYMLINK_NOFOLLOW) != 0)
@@ -419,7 +411,6 @@ static void sweep(const char *path, time_t now_s)
 		else if (S_ISDIR(status.st_mode) && status.st_mtime < now_s - DEAD_KEPT_S)
 			sweep_run(dirfd(directory), entry->d_name);
 	}
-	closedir(directory);
 }
 
 /*

@@ -1,5 +1,6 @@
 /* Reads /proc (see procfs.h). The formats are those of proc(5). */
 #include "proxy/process/procfs.h"
+#include "base/file_io.h"
 
 #include <fcntl.h>
 #include <limits.h>
@@ -14,18 +15,12 @@ enum { FIELD_NAME = 2, FIELD_PARENT = 4, FIELD_THREADS = 20, FIELD_CODE = 26, FI
 struct str procfs_read(pid_t pid, const char *name, char *out, size_t size)
 {
 	char path[PATH_MAX];
-	ssize_t len = 0;
-	int fd;
+	size_t len;
 
 	snprintf(path, sizeof(path), "/proc/%d/%s", (int)pid, name);
-	fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (fd >= 0) {
-		len = read(fd, out, size - 1);
-		close(fd);
-	}
-	len = len > 0 ? len : 0;
+	len = file_read_start(AT_FDCWD, path, 0, out, size - 1).len;
 	out[len] = '\0';
-	return str_of(out, (size_t)len);
+	return str_of(out, len);
 }
 
 struct str procfs_read_file(pid_t pid, struct str file, char *out, size_t size)
@@ -137,7 +132,8 @@ static size_t list_of_thread(pid_t pid, uint64_t thread, struct process_status *
 static size_t list_of_process(const struct process_status *parent, struct process_status *out,
 			      size_t max)
 {
-	DIR *threads = parent->threads > 1 ? procfs_open_directory(parent->pid, "task") : NULL;
+	[[gnu::cleanup(file_close_directory)]] DIR *threads =
+		parent->threads > 1 ? procfs_open_directory(parent->pid, "task") : NULL;
 	const struct dirent *entry;
 	size_t count = 0;
 	uint64_t thread;
@@ -148,7 +144,6 @@ static size_t list_of_process(const struct process_status *parent, struct proces
 		if (str_to_u64(str_from(entry->d_name), INT32_MAX, &thread))
 			count += list_of_thread(parent->pid, thread, out + count, max - count);
 	}
-	closedir(threads);
 	return count;
 }
 
@@ -164,21 +159,17 @@ size_t procfs_descendants(struct process_status *out, size_t max)
 
 static bool has_socket(pid_t pid, const char *wanted)
 {
-	DIR *descriptors = procfs_open_directory(pid, "fd");
+	[[gnu::cleanup(file_close_directory)]] DIR *descriptors = procfs_open_directory(pid, "fd");
 	const struct dirent *entry;
-	bool is_found = false;
 
-	if (!descriptors)
-		return false;
-	while (!is_found && (entry = readdir(descriptors))) {
+	while (descriptors && (entry = readdir(descriptors))) {
 		char link[PATH_SIZE] = "";
 
-		is_found =
-			readlinkat(dirfd(descriptors), entry->d_name, link, sizeof(link) - 1) > 0 &&
-			strcmp(link, wanted) == 0;
+		if (readlinkat(dirfd(descriptors), entry->d_name, link, sizeof(link) - 1) > 0 &&
+		    strcmp(link, wanted) == 0)
+			return true;
 	}
-	closedir(descriptors);
-	return is_found;
+	return false;
 }
 
 /* A list of children may skip one while another exits. The newest are the likeliest clients. */

@@ -8,6 +8,7 @@
 
 #include "base/ca_roots.h"
 #include "base/curl_setup.h"
+#include "base/file_io.h"
 #include "gate/project/task_headers.h"
 #include "net/x509.h"
 #include "json/json.h"
@@ -54,17 +55,12 @@ bool remote_set_key(struct remote *remote, struct str text)
 
 bool remote_read_key_file(struct remote *remote)
 {
+	char room[REMOTE_KEY_SIZE];
 	/* Only the first read may wait, as for a pipe. */
-	int fd = open(remote->key_file, O_RDONLY | O_CLOEXEC | (remote->key[0] ? O_NONBLOCK : 0));
-	char text[REMOTE_KEY_SIZE];
-	ssize_t len;
+	struct str text = file_read_start(AT_FDCWD, remote->key_file,
+					  remote->key[0] ? O_NONBLOCK : 0, room, sizeof(room));
 
-	if (fd < 0)
-		return false;
-	// NOLINTNEXTLINE(clang-analyzer-unix.BlockInCriticalSection): O_NONBLOCK under the lock
-	len = read(fd, text, sizeof(text));
-	close(fd);
-	return len > 0 && remote_set_key(remote, str_of(text, (size_t)len));
+	return text.len && remote_set_key(remote, text);
 }
 
 const char *remote_lines(struct remote *remote, char out[REMOTE_LINES_SIZE])

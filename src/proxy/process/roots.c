@@ -111,7 +111,8 @@ static void add_blocks(struct str text, struct block_list *list, struct buf *out
 
 bool roots_read_file(int directory, const char *path, struct buf *out)
 {
-	int fd = openat(directory, path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	[[gnu::cleanup(file_close)]] int fd =
+		openat(directory, path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 	struct stat status;
 	char *bytes = NULL;
 	ssize_t len = 0;
@@ -126,7 +127,6 @@ bool roots_read_file(int directory, const char *path, struct buf *out)
 		len = read(fd, bytes, (size_t)status.st_size);
 	if (len > 0)
 		buf_commit(out, (size_t)len);
-	close(fd);
 	return len > 0;
 }
 
@@ -159,21 +159,18 @@ void roots_add_path(const char *path, struct buf *out)
 {
 	const struct dirent *entry;
 	struct block_list list;
-	DIR *directory;
+	[[gnu::cleanup(file_close_directory)]] DIR *directory = path ? opendir(path) : NULL;
 
 	if (!path)
 		return;
 	list_blocks(out, &list);
-	directory = opendir(path);
-	if (!directory) {
+	if (!directory)
 		add_file(AT_FDCWD, path, &list, out);
-		return;
-	}
-	for (size_t i = 0; i < DIRECTORY_FILES_MAX && (entry = readdir(directory)); i++) {
+	for (size_t i = 0; directory && i < DIRECTORY_FILES_MAX && (entry = readdir(directory));
+	     i++) {
 		if (!links_to_neighbour(directory, entry))
 			add_file(dirfd(directory), entry->d_name, &list, out);
 	}
-	closedir(directory);
 }
 
 /*
@@ -227,11 +224,6 @@ bool roots_are_missing(void)
 	return usual.len == 0;
 }
 
-void roots_add_variable(const char *variable, struct buf *out)
-{
-	roots_add_path(getenv(variable), out);
-}
-
 bool roots_write_all(int fd, int64_t *out_digest)
 {
 	bool is_needed = getenv("SSL_CERT_DIR") != NULL;
@@ -245,7 +237,7 @@ bool roots_write_all(int fd, int64_t *out_digest)
 		return true;
 	roots_add_usual(&all);
 	for (size_t i = 0; i < ROOTS_VARIABLES; i++)
-		roots_add_variable(roots_variables[i], &all);
+		roots_add_path(getenv(roots_variables[i]), &all);
 	*out_digest = hash_to_int(buf_str(&all));
 	errno = EFBIG;
 	return !all.is_spoiled && file_write_all(fd, buf_str(&all));
@@ -278,14 +270,11 @@ struct str npm_find_cafile(struct str text)
 
 static bool read_npmrc(const char *path, const char *home, char out[PATH_MAX])
 {
-	int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 	char text[NPMRC_MAX];
-	ssize_t len = fd < 0 ? 0 : read(fd, text, sizeof(text));
-	struct str value = npm_find_cafile(str_of(text, len > 0 ? (size_t)len : 0));
+	struct str value =
+		npm_find_cafile(file_read_start(AT_FDCWD, path, O_NONBLOCK, text, sizeof(text)));
 	bool is_in_home = str_starts_with(value, STR("~/"));
 
-	if (fd >= 0)
-		close(fd);
 	return value.len &&
 	       snprintf(out, PATH_MAX, "%s%.*s", is_in_home ? home : "",
 			STR_ARG(str_from_index(value, is_in_home))) < PATH_MAX &&

@@ -33,9 +33,6 @@ void roots_add_users(struct buf *out);
 /* Would roots_add_usual() append nothing? */
 bool roots_are_missing(void);
 
-/* Appends the roots of a client whose variable is set. */
-void roots_add_variable(const char *variable, struct buf *out);
-
 /*
  * Writes the system's roots and those of every variable to `fd`, and sets *out_digest. If no
  * variable is set, it writes nothing and the digest is 0. False: see errno.

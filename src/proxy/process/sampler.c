@@ -9,6 +9,7 @@
  * thousands of processes neither costs more nor hides a client.
  */
 #include "proxy/process/sampler.h"
+#include "base/file_io.h"
 
 #include <fcntl.h>
 #include <stdlib.h>
@@ -198,12 +199,11 @@ static struct known_socket identify(pid_t pid, const char *fd, uint32_t inode)
 
 static void list_sockets(struct sampler *sampler, const struct process *process)
 {
-	DIR *descriptors = procfs_open_directory(process->pid, "fd");
+	[[gnu::cleanup(file_close_directory)]] DIR *descriptors =
+		procfs_open_directory(process->pid, "fd");
 	const struct dirent *entry;
 
-	if (!descriptors)
-		return;
-	while ((entry = readdir(descriptors))) {
+	while (descriptors && (entry = readdir(descriptors))) {
 		struct known_socket *known;
 		char link[32] = "";
 		uint32_t inode;
@@ -223,7 +223,6 @@ static void list_sockets(struct sampler *sampler, const struct process *process)
 			continue;
 		*(known->family == AF_INET ? &sampler->wants_ipv4 : &sampler->wants_ipv6) = true;
 	}
-	closedir(descriptors);
 }
 
 /* A connection without data may be a port check. */

@@ -1,5 +1,6 @@
 /* Lists TCP sockets with sock_diag(7), which costs far less than /proc/net/tcp. */
 #include "proxy/process/tcp_table.h"
+#include "base/file_io.h"
 
 #include <linux/inet_diag.h>
 #include <linux/netlink.h>
@@ -90,13 +91,12 @@ static void query(int family, const struct inet_diag_sockid *id,
 		 .idiag_states = STATES & ~(1U << STATE_TIME_WAIT),
 		 .id = id ? *id : (struct inet_diag_sockid){0}},
 	};
-	int fd = socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
+	[[gnu::cleanup(file_close)]] int fd =
+		socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
 	bool has_more = fd >= 0 && send(fd, &request, sizeof(request), 0) > 0;
 
 	while (has_more)
 		has_more = read_part(fd, visit, context);
-	if (fd >= 0)
-		close(fd);
 }
 
 void tcp_table_read(int family, void (*visit)(void *context, const struct tcp_socket *socket),

@@ -7,6 +7,7 @@
 #include "gate/server/changes/load.h"
 
 #include "base/err.h"
+#include "base/file_io.h"
 #include "base/shell_word.h"
 #include "config/hosts.h"
 #include "config/mcp.h"
@@ -265,24 +266,18 @@ static int store_if_accepted(struct load *load, char *why, size_t why_size)
 {
 	char code[CHANGES_CODE_DIGITS + 1], path[PATH_MAX], text[CHANGES_ACCEPTANCE_MAX];
 	struct store_administration audit = {.event = "key_change_accepted"};
-	ssize_t len = -1;
-	int fd, r;
+	int r;
 
 	snprintf(code, sizeof(code), "%016" PRIx64,
 		 (uint64_t)load->shape + load->risks +
 			 (load->risks & RISKS_OF_UPSTREAM ? (uint64_t)load->reach : 0));
 	snprintf(path, sizeof(path), "%s/" CHANGES_ACCEPTED_PREFIX "%s",
 		 gate_settings(load->gate)->data.at, code);
-	fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-	if (fd >= 0) {
-		len = read(fd, text, sizeof(text));
-		close(fd);
-	}
-	if (len < 0) {
+	audit.why = file_read_start(AT_FDCWD, path, O_NOFOLLOW | O_NONBLOCK, text, sizeof(text));
+	if (!audit.why.at) {
 		refuse(load, code, why, why_size);
 		return SETTINGS_WRONG;
 	}
-	audit.why = str_of(text, (size_t)len);
 	str_split(&audit.why, '\n', &audit.by);
 	audit.subject = arena_printf(&load->mem, "%s, keys: %zu, %.*s", code, load->risk_count,
 				     STR_ARG(load->cause));
