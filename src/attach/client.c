@@ -172,7 +172,6 @@ enum { START_WAIT_POLL_MS = 1000 };
 
 struct start_wait {
 	int directory;			  /* the data directory */
-	const char *log;		  /* the name of the log in it */
 	void (*notify)(const char *text); /* gets the progress; or NULL */
 	int64_t began_ms, polled_ms, until_ms;
 	bool awaits_database;
@@ -182,12 +181,9 @@ struct start_wait {
 enum {
 	MIGRATION_MS_MAX = 30 * 60 * 1000, /* as TimeoutStartSec of the systemd unit */
 	TAIL_SIZE = 1024,
-	NOT_MIGRATING = -1,
 };
 
-static int read_percent(const struct start_wait *wait);
-static void show(struct start_wait *wait, int percent);
-static void follow_database(struct start_wait *wait);
+static void follow_log(struct start_wait *wait);
 
 /* Allows ATTACH_MS from now. */
 static void start_wait_renew(struct start_wait *wait)
@@ -202,30 +198,10 @@ static bool start_wait_is_over(struct start_wait *wait)
 
 	if (now_ms - wait->polled_ms >= START_WAIT_POLL_MS &&
 	    now_ms - wait->began_ms < MIGRATION_MS_MAX) {
-		int percent = read_percent(wait);
-
 		wait->polled_ms = now_ms;
-		if (percent != NOT_MIGRATING) {
-			start_wait_renew(wait);
-			show(wait, percent);
-		}
-		follow_database(wait);
+		follow_log(wait);
 	}
 	return now_ms >= wait->until_ms;
-}
-
-static struct start_wait start_wait_begin(int directory, const char *log,
-					  void (*notify)(const char *))
-{
-	int64_t now_ms = env_monotonic_ms(&env_machine);
-
-	return (struct start_wait){.directory = directory,
-				   .log = log,
-				   .notify = notify,
-				   .began_ms = now_ms,
-				   .polled_ms = now_ms,
-				   .until_ms = now_ms + ATTACH_MS,
-				   .shown_percent = NOT_MIGRATING};
 }
 
 /*
@@ -234,7 +210,7 @@ static struct start_wait start_wait_begin(int directory, const char *log,
  */
 static const char *read_last_line(const struct start_wait *wait, char tail[TAIL_SIZE])
 {
-	int fd = openat(wait->directory, wait->log, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	int fd = openat(wait->directory, LOG_FILE, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
 	char *newline;
 	ssize_t len;
 	off_t size;
@@ -251,40 +227,31 @@ static const char *read_last_line(const struct start_wait *wait, char tail[TAIL_
 	return newline ? newline + 1 : tail;
 }
 
-/* See ledger_log_migration(). */
-static int read_percent(const struct start_wait *wait)
+/* See ledger_log_migration(), and cluster_connect(), which bounds the wait for a database. */
+static void follow_log(struct start_wait *wait)
 {
 	static const char name[] = "\"percent\":";
-	char tail[TAIL_SIZE];
-	const char *event = strstr(read_last_line(wait, tail), "\"event\":\"store_migrating\"");
+	char tail[TAIL_SIZE], text[80] = "";
+	const char *line = read_last_line(wait, tail);
+	const char *event = strstr(line, "\"event\":\"store_migrating\"");
 	const char *member = event ? strstr(event, name) : NULL;
 
-	return member ? (int)strtol(member + strlen(name), NULL, 10) : NOT_MIGRATING;
-}
+	if (member) {
+		int percent = (int)strtol(member + strlen(name), NULL, 10);
 
-static void show(struct start_wait *wait, int percent)
-{
-	char text[80];
-
-	if (!wait->notify || percent == wait->shown_percent)
-		return;
-	wait->shown_percent = percent;
-	snprintf(text, sizeof(text), "waiting while the gateway migrates its store: %d%%", percent);
-	wait->notify(text);
-}
-
-/* See cluster_connect(), which bounds that wait. */
-static void follow_database(struct start_wait *wait)
-{
-	char tail[TAIL_SIZE];
-
-	if (wait->awaits_database ||
-	    !strstr(read_last_line(wait, tail), "\"event\":\"store_waiting\""))
-		return;
-	wait->awaits_database = true;
-	wait->until_ms += ATTACH_MS;
-	if (wait->notify)
-		wait->notify("waiting up to 30 seconds for the database to accept connections");
+		start_wait_renew(wait);
+		if (percent != wait->shown_percent)
+			snprintf(text, sizeof(text),
+				 "waiting while the gateway migrates its store: %d%%", percent);
+		wait->shown_percent = percent;
+	} else if (!wait->awaits_database && strstr(line, "\"event\":\"store_waiting\"")) {
+		wait->awaits_database = true;
+		wait->until_ms += ATTACH_MS;
+		snprintf(text, sizeof(text),
+			 "waiting up to 30 seconds for the database to accept connections");
+	}
+	if (text[0] && wait->notify)
+		wait->notify(text);
 }
 
 static bool await_report(int report, struct start_wait *wait)
@@ -361,7 +328,13 @@ static enum attach_status await_enclosing_run(struct upgrade *upgrade, struct st
 
 static enum attach_status connect_or_start(struct attach_client *attach, int directory, int turn)
 {
-	struct start_wait wait = start_wait_begin(directory, LOG_FILE, attach->show_progress);
+	int64_t began_ms = env_monotonic_ms(&env_machine);
+	struct start_wait wait = {directory,
+				  attach->show_progress,
+				  .began_ms = began_ms,
+				  .polled_ms = began_ms,
+				  .until_ms = began_ms + ATTACH_MS,
+				  .shown_percent = -1};
 	struct upgrade upgrade = {.attach = attach, .directory = directory, .turn = turn};
 	unsigned starts = 0;
 

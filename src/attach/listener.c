@@ -82,14 +82,6 @@ static bool has_operator(const struct attach_listener *listener)
 					  peers_has_sessions(listener->gate)));
 }
 
-/* With the store's variables, the writes, approvals and sign-ins of other jobs are no use. */
-static const char *find_own_use(struct attach_listener *listener, bool is_stop)
-{
-	if (attach_is_writing(listener->gate))
-		return "a write is in flight; try again when it has finished";
-	return !is_stop && has_operator(listener) ? "it is in use by an operator" : NULL;
-}
-
 /* NULL if nothing uses the gateway. Pending approvals stay in the store when it is stopped. */
 static const char *find_use(struct attach_listener *listener, bool is_stop)
 {
@@ -99,12 +91,13 @@ static const char *find_use(struct attach_listener *listener, bool is_stop)
 	store_stats_read(admin->gate->store, &stats);
 	if (atomic_load(&listener->hub.session_count))
 		return "it is in use by a run or an MCP server; end that first";
-	if (store_variables())
-		return find_own_use(listener, is_stop);
-	if (stats.open[STATE_RUNNING])
+	/* With the store's variables, other jobs' writes, approvals and sign-ins are no use. */
+	if (store_variables() ? attach_is_writing(listener->gate) : stats.open[STATE_RUNNING] != 0)
 		return "a write is in flight; try again when it has finished";
 	if (is_stop)
 		return NULL;
+	if (store_variables())
+		return has_operator(listener) ? "it is in use by an operator" : NULL;
 	if (stats.open[STATE_AWAITING_APPROVAL] || sessions_count(admin->sessions) ||
 	    (admin->gate->peers && peers_has_sessions(admin->gate)) ||
 	    !server_is_idle(&admin->server))

@@ -216,26 +216,22 @@ void run_record_write_id(const struct env *env, int64_t started_ms, char out[RUN
 	snprintf(out, RUN_ID_SIZE, "run_%011" PRIx64 "%08" PRIx32, (uint64_t)started_ms, random);
 }
 
-struct run_record *run_record_open(struct attach_hub *hub, const struct run_facts *facts)
+struct run_record *run_record_open(struct run_record facts)
 {
-	struct run_record *run = calloc(1, sizeof(*run));
+	struct run_record *run = malloc(sizeof(*run));
+	struct str *const texts[] = {&facts.id,	    &facts.client,    &facts.version,
+				     &facts.server, &facts.task,      &facts.account,
+				     &facts.agent,  &facts.credential};
 
 	if (!run)
 		return NULL;
-	arena_init(&run->mem, RECORD_MEMORY);
-	buf_init(&run->report, STORE_DOCUMENT_VALUE_MAX);
-	buf_init(&run->replays, STORE_DOCUMENT_VALUE_MAX);
-	run->hub = hub;
-	run->started_ms = facts->started_ms;
-	run->id = copy(&run->mem, facts->id);
-	run->client = copy(&run->mem, facts->client);
-	run->version = copy(&run->mem, facts->version);
-	run->server = copy(&run->mem, facts->server);
-	run->task = copy(&run->mem, facts->task.len ? facts->task : STR(""));
-	run->account = copy(&run->mem, facts->caller->account);
-	run->agent = copy(&run->mem, facts->caller->agent);
-	run->credential = copy(&run->mem, facts->caller->credential);
-	run->has_document = hub->run_updates < UPDATES_MAX;
+	arena_init(&facts.mem, RECORD_MEMORY);
+	buf_init(&facts.report, STORE_DOCUMENT_VALUE_MAX);
+	buf_init(&facts.replays, STORE_DOCUMENT_VALUE_MAX);
+	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+		*texts[i] = copy(&facts.mem, *texts[i]);
+	facts.has_document = facts.hub->run_updates < UPDATES_MAX;
+	*run = facts;
 	save(run, "run_started", 0);
 	return run;
 }
@@ -286,12 +282,6 @@ void run_record_free(struct run_record *run)
 	buf_fini(&run->replays);
 	arena_fini(&run->mem);
 	free(run);
-}
-
-void run_record_close(struct run_record *run, int64_t ended_ms)
-{
-	run_record_end(run, ended_ms);
-	run_record_free(run);
 }
 
 void run_record_identify_gateway(struct gate *gate, const char *data)

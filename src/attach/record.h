@@ -13,20 +13,14 @@ struct gate;
 
 enum { RUN_CLIENT_MAX = 128 };
 
-struct run_facts {
-	struct str id, client, version;
-	struct str server; /* what the client talks to */
-	struct str task;   /* or empty */
-	const struct caller *caller;
-	int64_t started_ms;
-};
-
 /* Once it is open, only record.c changes it. */
 struct run_record {
 	struct attach_hub *hub;
 	struct arena mem;
-	struct str id, client, version, server, task, account, agent, credential;
-	struct str name; /* of a remote run's document; otherwise empty, and that is the ID */
+	struct str id, client, version, account, agent, credential;
+	struct str server; /* what the client talks to */
+	struct str task;   /* or empty */
+	struct str name;   /* of a remote run's document; otherwise empty, and that is the ID */
 	struct buf report, replays; /* JSON; or empty */
 	int64_t started_ms, ended_ms;
 	/* Its owner may set these before the end. */
@@ -41,7 +35,7 @@ struct run_record {
 void run_record_write_id(const struct env *env, int64_t started_ms, char out[RUN_ID_SIZE]);
 
 /* On the hub's worker. Copies the facts and records the start. NULL without memory. */
-struct run_record *run_record_open(struct attach_hub *hub, const struct run_facts *facts);
+struct run_record *run_record_open(struct run_record facts);
 
 /*
  * On the hub's worker. Records the end of a proxy client's run, or without ended_ms its start,
@@ -57,9 +51,6 @@ void run_record_report(struct run_record *run, struct str json, struct str repla
 
 void run_record_end(struct run_record *run, int64_t ended_ms);
 void run_record_free(struct run_record *run);
-
-/* Records the end, and frees it. */
-void run_record_close(struct run_record *run, int64_t ended_ms);
 
 /* Gives a gateway without a lease the id that its records name. */
 void run_record_identify_gateway(struct gate *gate, const char *data);

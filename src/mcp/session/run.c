@@ -20,20 +20,23 @@ static struct mcp_run *begin(struct mcp_call *call, struct str client, struct st
 	const struct env *env = call->session->loop->env;
 	struct mcp_run *run = calloc(1, sizeof(*run));
 	char id[RUN_ID_SIZE];
-	struct run_facts facts = {
+	struct run_record facts = {
+		.hub = call->session->hub->attach,
 		.client = client,
 		.version =
 			str_cut(span_text(&call->editor, SPAN_AT(info, "version")), RUN_CLIENT_MAX),
 		.server = str_from(call->session->hello.name),
 		.task = str_from(call->session->hello.task.id),
-		.caller = &call->caller,
+		.account = call->caller.account,
+		.agent = call->caller.agent,
+		.credential = call->caller.credential,
 		.started_ms = env_wall_ms(env),
 	};
 
 	run_record_write_id(env, facts.started_ms, id);
 	facts.id = str_from(id);
 	if (run)
-		run->record = run_record_open(call->session->hub->attach, &facts);
+		run->record = run_record_open(facts);
 	if (run && run->record)
 		return run;
 	free(run);
@@ -45,8 +48,9 @@ static void end(struct mcp_session *session, struct mcp_run **link)
 	struct mcp_run *run = *link;
 
 	*link = run->next;
-	run_record_close(run->record,
-			 session->is_shared ? run->active_ms : env_wall_ms(session->loop->env));
+	run_record_end(run->record,
+		       session->is_shared ? run->active_ms : env_wall_ms(session->loop->env));
+	run_record_free(run->record);
 	free(run);
 }
 

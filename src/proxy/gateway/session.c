@@ -18,8 +18,7 @@ struct run_session {
 	struct run_shared *shared;
 	struct project *project;
 	struct arena mem;
-	struct caller caller;
-	struct run_facts facts;
+	struct run_record facts; /* from which `record` is opened */
 	struct run_history history;
 	char key[sizeof(((struct attach_hello *)NULL)->key)];
 	char attempt[TASK_ID_MAX + 1]; /* from --attempt; or empty */
@@ -157,7 +156,7 @@ static void look_up_task(struct run_session *session)
 	struct store_command command = {.kind = STORE_LIST, .page.limit = STORE_LIST_MAX};
 
 	command.list.filter_task = session->facts.task;
-	command.page.filter_account = session->caller.account;
+	command.page.filter_account = session->facts.account;
 	ask_store(session, &command);
 }
 
@@ -332,7 +331,7 @@ static void record_start(struct loop_post *post)
 		look_up_task(session);
 	run_report_resume(&session->shared->report);
 	if (!session->is_for_wrappers)
-		session->record = run_record_open(session->hub, &session->facts);
+		session->record = run_record_open(session->facts);
 	session->listed = (struct hub_report){.run = session->facts.id,
 					      .report = &session->shared->report,
 					      .counters = &session->shared->counters,
@@ -362,17 +361,17 @@ struct run_session *run_session_start(struct attach_hub *hub, struct run_shared 
 	arena_init(mem, SESSION_MEMORY);
 	snprintf(session->key, sizeof(session->key), "%s", hello->key);
 	memcpy(session->attempt, hello->task.attempt, sizeof(session->attempt));
-	session->caller.account = arena_str(mem, caller->account);
-	session->caller.agent = arena_str(mem, caller->agent.len ? caller->agent : STR(""));
-	session->facts = (struct run_facts){
+	session->facts = (struct run_record){
+		.hub = hub,
 		.id = arena_printf(mem, "%.*s", RUN_ID_SIZE - 1, shared->id),
 		.client = arena_printf(mem, "%.*s", RUN_CLIENT_MAX, shared->client),
 		.server = list_hosts(shared, mem),
 		.task = arena_printf(mem, "%s", hello->task.id),
-		.caller = &session->caller,
+		.account = arena_str(mem, caller->account),
+		.agent = arena_str(mem, caller->agent),
 		.started_ms = shared->started_ms,
 	};
-	if (!session->caller.account.at || !session->caller.agent.at || !session->facts.id.at ||
+	if (!session->facts.account.at || !session->facts.agent.at || !session->facts.id.at ||
 	    !session->facts.client.at || !session->facts.server.at || !session->facts.task.at) {
 		session_free(session);
 		return NULL;
@@ -490,7 +489,7 @@ struct run_connection *run_connection_new(struct run_session *session,
 		.task = session->facts.task,
 		.attempt = str_from(session->attempt),
 		.key = str_from(session->key),
-		.account = session->caller.account,
+		.account = session->facts.account,
 		.has_ended = &session->has_ended,
 		.counters = &session->shared->counters,
 		.has_jobs = &session->shared->has_jobs,
