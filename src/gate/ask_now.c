@@ -4,23 +4,11 @@
  */
 #include "gate/gate.h"
 
-#include <pthread.h>
-
-struct answer_box {
-	struct store_inbox inbox;
-	pthread_mutex_t lock;
-	pthread_cond_t came;
-	bool has_come;
-};
+#include "base/err.h"
 
 static void wake(struct store_inbox *inbox)
 {
-	struct answer_box *box = inbox->owner;
-
-	pthread_mutex_lock(&box->lock);
-	box->has_come = true;
-	pthread_cond_signal(&box->came);
-	pthread_mutex_unlock(&box->lock);
+	uv_sem_post(inbox->owner);
 }
 
 static void done(struct store_command *command)
@@ -29,19 +17,14 @@ static void done(struct store_command *command)
 
 void gate_ask_now(struct store *store, struct store_command *command)
 {
-	struct answer_box box = {.inbox = {.wake = wake}};
+	uv_sem_t answered;
+	struct store_inbox inbox = {.wake = wake, .owner = &answered};
 
-	box.inbox.owner = &box;
-	pthread_mutex_init(&box.lock, NULL);
-	pthread_cond_init(&box.came, NULL);
-	command->home = &box.inbox;
+	require(uv_sem_init(&answered, 0) == 0);
+	command->home = &inbox;
 	command->done = done;
 	store_submit(store, command);
-	pthread_mutex_lock(&box.lock);
-	while (!box.has_come)
-		pthread_cond_wait(&box.came, &box.lock);
-	pthread_mutex_unlock(&box.lock);
-	store_deliver(&box.inbox);
-	pthread_cond_destroy(&box.came);
-	pthread_mutex_destroy(&box.lock);
+	uv_sem_wait(&answered);
+	store_deliver(&inbox);
+	uv_sem_destroy(&answered);
 }

@@ -39,9 +39,20 @@ struct station {
 	struct gate *gate;
 	struct store_inbox inbox;
 	uv_async_t answers;
+	struct loop_post stop;
 };
 
 int station_init(struct station *station, struct gate *gate);
+
+/* Any thread: calls `run` on the station's loop. The memory of `post` is the caller's until then.
+ */
+void station_post(struct station *station, struct loop_post *post, void (*run)(struct loop_post *));
+
+/*
+ * Ends its thread. What still runs is left behind: its operations are `running` in the store, and
+ * the next gate will call them unknown.
+ */
+void station_stop(struct station *station);
 
 /* Settings that several workers hold, with what was read from the files they name. */
 struct settings_hold {
@@ -102,7 +113,7 @@ struct worker {
 	struct replay_cache *replays; /* NULL until the first replay */
 
 	/* what the control thread asks for; each may come on the heels of another */
-	struct loop_post reload, drain, give_up, stop;
+	struct loop_post reload, drain, give_up;
 	struct settings_hold *next_hold; /* of the reload */
 	atomic_bool is_reloading;	 /* until it is done */
 
@@ -277,7 +288,6 @@ struct gate {
 int gate_open(struct gate *gate, const char *config_file, const struct settings_override *overrides,
 	      struct settings *settings, char *why, size_t why_size);
 int gate_start(struct gate *gate, char *why, size_t why_size);
-void gate_run(struct gate *gate);
 void gate_close(struct gate *gate);
 
 /* On the control thread. False: rejected (see the log), or deferred behind a reload in progress. */
@@ -327,10 +337,9 @@ void survey_stop(struct gate *gate);	  /* once the store is closed */
  */
 int worker_start(struct worker *worker, struct gate *gate, unsigned index,
 		 struct sockaddr_storage *address, const char **why);
-bool worker_reload(struct worker *worker, struct settings_hold *hold);
+void worker_reload(struct worker *worker, struct settings_hold *hold);
 void worker_drain(struct worker *worker);
 void worker_give_up(struct worker *worker);
-void worker_stop(struct worker *worker);
 void worker_free(struct worker *worker);
 /* On its own thread: gives its server the largest limits among its generations. */
 void worker_apply_limits(struct worker *worker);
@@ -352,7 +361,11 @@ void generation_drop(struct generation *generation);
 /* A command for the store from a station's own thread, to be answered there. */
 void gate_ask(struct station *station, struct store_command *command);
 
-/* The same while the gate starts, before its loops run: the answer is waited for. */
+/* A STORE_FIND by ID. */
+struct store_command gate_find_command(struct operation_id id, struct arena *mem, store_done done,
+				       void *owner);
+
+/* As gate_ask() while the gate starts, before its loops run: the answer is waited for. */
 void gate_ask_now(struct store *store, struct store_command *command);
 
 /* One holder. Takes `settings`, also on failure: FAIL_CONFIG with `why`, FAIL_MEMORY. `secrets` has

@@ -30,8 +30,36 @@ int station_init(struct station *station, struct gate *gate)
 	return 0;
 }
 
+void station_post(struct station *station, struct loop_post *post, void (*run)(struct loop_post *))
+{
+	post->run = run;
+	loop_post(&station->loop, post);
+}
+
+static void run_stop(struct loop_post *post)
+{
+	loop_stop(&list_entry(post, struct station, stop)->loop);
+}
+
+void station_stop(struct station *station)
+{
+	station_post(station, &station->stop, run_stop);
+	loop_join(&station->loop);
+}
+
 void gate_ask(struct station *station, struct store_command *command)
 {
 	command->home = &station->inbox;
 	store_submit(station->gate->store, command);
+}
+
+struct store_command gate_find_command(struct operation_id id, struct arena *mem, store_done done,
+				       void *owner)
+{
+	return (struct store_command){.kind = STORE_FIND,
+				      .mem = mem,
+				      .done = done,
+				      .owner = owner,
+				      .find.by_id = true,
+				      .operation.id = id};
 }

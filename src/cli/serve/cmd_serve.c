@@ -135,7 +135,7 @@ static int serve(struct gate *gate, struct admin *admin, struct central *proxy, 
 			log_built_in(gate);
 		activation_notify_ready();
 	}
-	gate_run(gate);
+	loop_run(&gate->control.loop);
 	attach_listener_stop(&listener);
 	return 0;
 }

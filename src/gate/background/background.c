@@ -538,9 +538,8 @@ int background_start(struct gate *gate)
 	int r = loop_start(&background->station.loop);
 
 	background->is_running = r == 0;
-	background->begin.run = run_begin;
 	if (r == 0)
-		loop_post(&background->station.loop, &background->begin);
+		station_post(&background->station, &background->begin, run_begin);
 	return r;
 }
 
@@ -564,17 +563,14 @@ static void run_reload(struct loop_post *post)
 	atomic_store(&background->is_reloading, false);
 }
 
-bool background_reload(struct gate *gate, struct settings_hold *hold)
+void background_reload(struct gate *gate, struct settings_hold *hold)
 {
 	struct background *background = gate->background;
 
-	if (atomic_exchange(&background->is_reloading, true))
-		return false;
+	require(!atomic_exchange(&background->is_reloading, true));
 	atomic_fetch_add(&hold->holders, 1);
 	background->next_hold = hold;
-	background->reload.run = run_reload;
-	loop_post(&background->station.loop, &background->reload);
-	return true;
+	station_post(&background->station, &background->reload, run_reload);
 }
 
 struct project_change {
@@ -686,8 +682,7 @@ bool background_has_requests(const struct gate *gate)
 
 void background_drain(struct gate *gate)
 {
-	gate->background->drain.run = run_drain;
-	loop_post(&gate->background->station.loop, &gate->background->drain);
+	station_post(&gate->background->station, &gate->background->drain, run_drain);
 }
 
 static void run_give_up(struct loop_post *post)
@@ -697,24 +692,13 @@ static void run_give_up(struct loop_post *post)
 
 void background_give_up(struct gate *gate)
 {
-	gate->background->give_up.run = run_give_up;
-	loop_post(&gate->background->station.loop, &gate->background->give_up);
-}
-
-static void run_stop(struct loop_post *post)
-{
-	loop_stop(&list_entry(post, struct background, stop)->station.loop);
+	station_post(&gate->background->station, &gate->background->give_up, run_give_up);
 }
 
 void background_stop(struct gate *gate)
 {
-	struct background *background = gate->background;
-
-	if (!background || !background->is_running)
-		return;
-	background->stop.run = run_stop;
-	loop_post(&background->station.loop, &background->stop);
-	loop_join(&background->station.loop);
+	if (gate->background && gate->background->is_running)
+		station_stop(&gate->background->station);
 }
 
 static void free_wishes(struct background *background)

@@ -47,12 +47,12 @@ bool background_probe(struct gate *gate, const struct operation_id *id);
 /*
  * Its life, all from the control thread and as a worker's (gate.h). Open: 0, or a failure, after
  * which it is to be closed all the same; from then on it may be poked. Start: the thread. Reload:
- * false while the last one is under way. Drain: take nothing new, finish what runs, then set
+ * not while the last one is under way. Drain: take nothing new, finish what runs, then set
  * gate->is_background_drained. Close: after the store has been closed.
  */
 int background_open(struct gate *gate);
 int background_start(struct gate *gate);
-bool background_reload(struct gate *gate, struct settings_hold *hold);
+void background_reload(struct gate *gate, struct settings_hold *hold);
 bool background_is_reloading(struct gate *gate);
 void background_drain(struct gate *gate);
 bool background_has_requests(const struct gate *gate); /* any thread */

@@ -138,7 +138,7 @@ struct background {
 	atomic_bool is_poked, is_dormant;
 
 	/* what the control thread asks for */
-	struct loop_post begin, reload, drain, give_up, stop;
+	struct loop_post begin, reload, drain, give_up;
 	struct settings_hold *next_hold;
 	atomic_bool is_reloading;
 	bool is_draining;

@@ -432,14 +432,7 @@ static void deliver(struct notifier *notifier, const struct store_notice *notice
 		send_message(envelope, NULL);
 		return;
 	}
-	envelope->found = (struct store_command){
-		.kind = STORE_FIND,
-		.mem = &envelope->mem,
-		.done = found,
-		.owner = envelope,
-		.find.by_id = true,
-		.operation = {.id = notices->id},
-	};
+	envelope->found = gate_find_command(notices->id, &envelope->mem, found, envelope);
 	ask(notifier, &envelope->found);
 }
 

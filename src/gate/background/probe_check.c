@@ -56,8 +56,7 @@ static void finish(struct probe_check *check, const char *why)
 	check->report.why = why;
 	check->report.is_completed = is_completed(check);
 	ask_fini(&check->ask);
-	check->post.run = deliver;
-	loop_post(&check->background->gate->control.loop, &check->post);
+	station_post(&check->background->gate->control, &check->post, deliver);
 	generation_drop(generation);
 }
 
@@ -305,12 +304,8 @@ bool probe_check_start(struct gate *gate, const struct operation_id *id, struct 
 	check->owner = owner;
 	check->headers = headers;
 	check->search = search;
-	check->found = (struct store_command){.kind = STORE_FIND,
-					      .mem = &check->mem,
-					      .done = search ? found_for_search : found,
-					      .owner = check,
-					      .find.by_id = true,
-					      .operation = {.id = *id}};
+	check->found =
+		gate_find_command(*id, &check->mem, search ? found_for_search : found, check);
 	arena_init(&check->mem, BACKGROUND_MEMORY);
 	loop_post(&gate->background->station.loop, &check->post);
 	return true;

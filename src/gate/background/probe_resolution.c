@@ -22,8 +22,7 @@ static void deliver(struct loop_post *post)
 static void finish(struct probe_resolution *resolution, const char *why)
 {
 	snprintf(resolution->reason, sizeof(resolution->reason), "%s", why);
-	resolution->post.run = deliver;
-	loop_post(&resolution->gate->control.loop, &resolution->post);
+	station_post(&resolution->gate->control, &resolution->post, deliver);
 }
 
 static void begin(struct loop_post *post)
@@ -51,8 +50,7 @@ bool probe_resolution_start(struct gate *gate, struct probe_resolution *resoluti
 		return false;
 	resolution->gate = gate;
 	resolution->state = STATE_UNKNOWN;
-	resolution->post.run = begin;
-	loop_post(&gate->background->station.loop, &resolution->post);
+	station_post(&gate->background->station, &resolution->post, begin);
 	return true;
 }
 

@@ -43,15 +43,8 @@ static void find(struct loop_timer *timer)
 {
 	struct trial *trial = list_entry(timer, struct trial, pause);
 
-	trial->found = (struct store_command){
-		.kind = STORE_FIND,
-		.mem = &trial->mem,
-		.done = found,
-		.owner = trial,
-		.find.by_id = true,
-		.find.leases_probe = !trial->resolution,
-		.operation = {.id = trial->id},
-	};
+	trial->found = gate_find_command(trial->id, &trial->mem, found, trial);
+	trial->found.find.leases_probe = !trial->resolution;
 	gate_ask(&trial->background->station, &trial->found);
 }
 

@@ -217,12 +217,7 @@ static void check_next(struct other_writes *others)
 	} else {
 		others->read++;
 		arena_init(&others->find_mem, BACKGROUND_MEMORY);
-		others->find = (struct store_command){.kind = STORE_FIND,
-						      .mem = &others->find_mem,
-						      .done = found,
-						      .owner = others,
-						      .find.by_id = true,
-						      .operation = {.id = other->id}};
+		others->find = gate_find_command(other->id, &others->find_mem, found, others);
 		gate_ask(&others->trial->background->station, &others->find);
 	}
 }

@@ -82,14 +82,7 @@ static void look_now(struct loop_timer *timer)
 	struct trial *trial = list_entry(timer, struct trial, pause);
 
 	arena_init(&trial->move_mem, BACKGROUND_MEMORY);
-	trial->move = (struct store_command){
-		.kind = STORE_FIND,
-		.mem = &trial->move_mem,
-		.done = looked,
-		.owner = trial,
-		.find.by_id = true,
-		.operation = {.id = trial->id},
-	};
+	trial->move = gate_find_command(trial->id, &trial->move_mem, looked, trial);
 	trial_submit(trial);
 }
 

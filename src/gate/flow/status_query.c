@@ -471,14 +471,8 @@ static bool report_result(struct status_query *query)
 	note = arena_alloc(query->mem, sizeof(*note));
 	if (!note)
 		return false;
-	*note = (struct store_command){
-		.kind = STORE_FIND,
-		.mem = query->mem,
-		.done = result_reported,
-		.owner = query,
-		.find = {.by_id = true,
-			 .report = record_is_done(write) ? REPORTS_SUCCESS : REPORTS_FAILURE},
-		.operation.id = write->id};
+	*note = gate_find_command(write->id, query->mem, result_reported, query);
+	note->find.report = record_is_done(write) ? REPORTS_SUCCESS : REPORTS_FAILURE;
 	gate_ask(&query->worker->station, note);
 	return true;
 }

@@ -103,12 +103,7 @@ static enum step poll_write(struct request *request)
 	if (!poll)
 		return STEP_ANSWER;
 	arena_init(&poll->mem, request->policy.settings->limits.request_memory);
-	poll->find = (struct store_command){.kind = STORE_FIND,
-					    .mem = &poll->mem,
-					    .done = on_poll,
-					    .owner = request,
-					    .find.by_id = true,
-					    .operation.id = request->result.id};
+	poll->find = gate_find_command(request->result.id, &poll->mem, on_poll, request);
 	gate_ask(&request->worker->station, &poll->find);
 	return FLOW_WAITS;
 }
@@ -157,16 +152,9 @@ static enum step read_result(struct request *request)
 	if (!find)
 		return STEP_ANSWER;
 	request->recover_phase = RECOVER_READS;
-	*find = (struct store_command){.kind = STORE_FIND,
-				       .mem = request->mem,
-				       .done = on_read,
-				       .owner = request,
-				       .find.by_id = true,
-				       .find.report = request->command.operation.has_finish &&
-								      !request->is_gone
-							      ? REPORTS_FAILURE
-							      : REPORTS_NOTHING,
-				       .operation.id = request->result.id};
+	*find = gate_find_command(request->result.id, request->mem, on_read, request);
+	if (request->command.operation.has_finish && !request->is_gone)
+		find->find.report = REPORTS_FAILURE;
 	gate_ask(&request->worker->station, find);
 	return FLOW_WAITS;
 }

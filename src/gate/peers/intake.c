@@ -35,8 +35,7 @@ static void run_on_control(struct loop_post *post)
 {
 	struct intake *intake = list_entry(post, struct intake, post);
 
-	post->run = run_on_worker;
-	loop_post(&intake->gate->workers->station.loop, post);
+	station_post(&intake->gate->workers->station, post, run_on_worker);
 }
 
 static void begin_batch(struct intake *intake, struct pg_connection *db)
@@ -62,8 +61,7 @@ static void begin_batch(struct intake *intake, struct pg_connection *db)
 	if (!intake->count)
 		return;
 	atomic_store(&intake->unfinished, intake->count);
-	intake->post.run = run_on_control;
-	loop_post(&intake->gate->control.loop, &intake->post);
+	station_post(&intake->gate->control, &intake->post, run_on_control);
 }
 
 static void log_if_failed(struct peers *peers, int r)

@@ -346,8 +346,8 @@ static void put_in_force(struct gate *gate, struct settings_hold *hold)
 	gate->refused_reload.at_ms = 0;
 	memory_limit_apply(gate);
 	for (unsigned i = 0; i < gate->worker_count; i++)
-		require(worker_reload(&gate->workers[i], hold));
-	require(background_reload(gate, hold));
+		worker_reload(&gate->workers[i], hold);
+	background_reload(gate, hold);
 	if (!gate->overrides.is_background)
 		projects_reload(gate);
 	issuer_reload(gate->issuer);
@@ -554,16 +554,11 @@ static void take_signals(struct gate *gate)
 	}
 }
 
-void gate_run(struct gate *gate)
-{
-	loop_run(&gate->control.loop);
-}
-
 void gate_close(struct gate *gate)
 {
 	peers_stop(gate);
 	for (unsigned i = 0; i < gate->started_workers; i++)
-		worker_stop(&gate->workers[i]);
+		station_stop(&gate->workers[i].station);
 	background_stop(gate);
 	janitor_purge_at_exit(gate);
 	if (gate->store)

@@ -481,8 +481,7 @@ static void run_leave(struct loop_post *post)
 
 void project_abandon(struct project *project)
 {
-	project->leave.run = run_leave;
-	loop_post(&project->gate->workers[0].station.loop, &project->leave);
+	station_post(&project->gate->workers[0].station, &project->leave, run_leave);
 }
 
 void projects_close(struct gate *gate)

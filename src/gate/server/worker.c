@@ -147,15 +147,12 @@ static void run_reload(struct loop_post *post)
 	atomic_store(is_reloading, false);
 }
 
-bool worker_reload(struct worker *worker, struct settings_hold *hold)
+void worker_reload(struct worker *worker, struct settings_hold *hold)
 {
-	if (atomic_exchange(&worker->is_reloading, true))
-		return false;
+	require(!atomic_exchange(&worker->is_reloading, true));
 	atomic_fetch_add(&hold->holders, 1);
 	worker->next_hold = hold;
-	worker->reload.run = run_reload;
-	loop_post(&worker->station.loop, &worker->reload);
-	return true;
+	station_post(&worker->station, &worker->reload, run_reload);
 }
 
 static void run_drain(struct loop_post *post)
@@ -169,8 +166,7 @@ static void run_drain(struct loop_post *post)
 
 void worker_drain(struct worker *worker)
 {
-	worker->drain.run = run_drain;
-	loop_post(&worker->station.loop, &worker->drain);
+	station_post(&worker->station, &worker->drain, run_drain);
 }
 
 static void run_give_up(struct loop_post *post)
@@ -183,24 +179,7 @@ static void run_give_up(struct loop_post *post)
 
 void worker_give_up(struct worker *worker)
 {
-	worker->give_up.run = run_give_up;
-	loop_post(&worker->station.loop, &worker->give_up);
-}
-
-static void run_stop(struct loop_post *post)
-{
-	loop_stop(&list_entry(post, struct worker, stop)->station.loop);
-}
-
-/*
- * What still runs is left behind: its operations are `running` in the store, and the next
- * gate will call them unknown.
- */
-void worker_stop(struct worker *worker)
-{
-	worker->stop.run = run_stop;
-	loop_post(&worker->station.loop, &worker->stop);
-	loop_join(&worker->station.loop);
+	station_post(&worker->station, &worker->give_up, run_give_up);
 }
 
 void worker_free(struct worker *worker)

@@ -155,14 +155,9 @@ static void store_report(struct mcp_hub *hub, const struct call_given *given, bo
 	if (!report)
 		return;
 	arena_init(&report->mem, INT32_MAX); /* the response was bounded when it was stored */
-	report->command = (struct store_command){
-		.kind = STORE_FIND,
-		.mem = &report->mem,
-		.done = on_stored,
-		.owner = hub,
-		.find = {.by_id = true, .report = given->report, .withdraws_report = withdraws},
-		.operation.id = given->write,
-	};
+	report->command = gate_find_command(given->write, &report->mem, on_stored, hub);
+	report->command.find.report = given->report;
+	report->command.find.withdraws_report = withdraws;
 	if (given->report == REPORTS_REFUSAL) {
 		report->command.kind = STORE_CONFIRM_NOTE;
 		report->command.confirm_note = (struct store_confirm_note){

@@ -116,8 +116,7 @@ static void job_start(struct job *job, struct str tool, struct str arguments)
 	job->params = span_put(editor, STR(""), SPAN_PATH("name"), span_quote(editor, tool));
 	job->params = span_put(editor, job->params, SPAN_PATH("arguments"), arguments);
 	editor->has_failed |= !tool.len || !arguments.len;
-	job->post.run = arrive_at_hub;
-	loop_post(&job->hub->worker->station.loop, &job->post);
+	station_post(&job->hub->worker->station, &job->post, arrive_at_hub);
 }
 
 /* The model reads the response, and an operator the reason. The outcome stays as it is. */

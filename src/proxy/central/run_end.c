@@ -50,12 +50,6 @@ struct ending {
 	struct run_figures figures;
 };
 
-static void go(struct ending *it, struct station *station, void (*then)(struct loop_post *))
-{
-	it->post.run = then;
-	loop_post(&station->loop, &it->post);
-}
-
 static void respond(struct loop_post *post)
 {
 	struct ending *it = list_entry(post, struct ending, post);
@@ -72,7 +66,7 @@ static void finish(struct ending *it)
 	struct generation *generation = it->generation;
 
 	arena_fini(&it->mem);
-	go(it, &it->central->gate->control, respond);
+	station_post(&it->central->gate->control, &it->post, respond);
 	generation_drop(generation);
 }
 
@@ -81,7 +75,7 @@ static void finish(struct ending *it)
 enum { ADVICE_MAX = 1024 };
 
 static const struct {
-	bool is_final;
+	bool is_final;	    /* such a line stays true, whatever the run did on other gateways */
 	const char *advice; /* or NULL */
 } kinds[REPORT_KINDS] = {
 	[REPORT_UNKNOWN] = {false,
@@ -108,12 +102,6 @@ static const struct {
 	[REPORT_FOLLOWS_UNKNOWN] = {true},
 	[REPORT_FAILED] = {true},
 };
-
-/* Whether such a line stays true, whatever the run did on other gateways. */
-static bool remote_report_is_final(enum report_kind kind)
-{
-	return kinds[kind].is_final;
-}
 
 static void advise(const struct report_item *line, struct buf *out)
 {
@@ -355,7 +343,7 @@ static void drop_stale(struct ending *it)
 
 		if (*kind == REPORT_UNKNOWN || *kind == REPORT_IN_FLIGHT
 			    ? !it->tally.has_jobs && it->is_partial
-			    : it->is_partial && !remote_report_is_final(*kind))
+			    : it->is_partial && !kinds[*kind].is_final)
 			*kind = REPORT_NONE;
 	}
 	if (it->is_partial)
@@ -372,9 +360,9 @@ static void collect(struct loop_post *post)
 
 	if (own != it->worker) {
 		it->worker = own;
-		go(it, &own->station, collect);
+		station_post(&own->station, &it->post, collect);
 	} else if (own->is_draining) {
-		go(it, &own->gate->control, respond);
+		station_post(&own->gate->control, &it->post, respond);
 	} else {
 		it->is_partial = it->tally.connections != it->connections;
 		drop_stale(it);
@@ -415,5 +403,5 @@ void central_end_run(struct central *central, struct exchange *exchange,
 	it->worker = central->gate->workers;
 	arena_init(&it->mem, INT32_MAX);
 	buf_init(&it->body, (size_t)2 * STORE_DOCUMENT_VALUE_MAX);
-	go(it, &it->worker->station, collect);
+	station_post(&it->worker->station, &it->post, collect);
 }

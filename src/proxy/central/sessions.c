@@ -403,8 +403,7 @@ bool central_sessions_start(struct central *central)
 	for (unsigned i = 0; central->workers && i < gate->worker_count; i++) {
 		central->workers[i].worker = &gate->workers[i];
 		central->workers[i].records.worker = &gate->workers[i];
-		central->workers[i].start.run = start;
-		loop_post(&gate->workers[i].station.loop, &central->workers[i].start);
+		station_post(&gate->workers[i].station, &central->workers[i].start, start);
 	}
 	return central->workers != NULL;
 }

@@ -270,8 +270,7 @@ void run_session_review(struct run_session *session, int fd)
 		return;
 	}
 	session->review_fd = fd;
-	session->review.run = begin_review;
-	loop_post(&session->hub->worker->station.loop, &session->review);
+	station_post(&session->hub->worker->station, &session->review, begin_review);
 }
 
 static void save_again(struct loop_timer *timer)
@@ -377,8 +376,7 @@ struct run_session *run_session_start(struct attach_hub *hub, struct run_shared 
 		return NULL;
 	}
 	shared->is_reading_task = hello->task.id[0] && !shared->task_age;
-	session->start.run = record_start;
-	loop_post(&hub->worker->station.loop, &session->start);
+	station_post(&hub->worker->station, &session->start, record_start);
 	return session;
 }
 
@@ -403,8 +401,7 @@ static void record_end(struct loop_post *post)
 void run_session_end(struct run_session *session)
 {
 	session->hub->run_updates++;
-	session->end.run = record_end;
-	loop_post(&session->hub->worker->station.loop, &session->end);
+	station_post(&session->hub->worker->station, &session->end, record_end);
 }
 
 static const struct run_connection *connection_of(const struct interception *interception)
@@ -542,6 +539,5 @@ void run_connection_serve(struct run_connection *connection, int fd)
 		return;
 	}
 	connection->fd = fd;
-	connection->post.run = adopt;
-	loop_post(&connection->session->hub->worker->station.loop, &connection->post);
+	station_post(&connection->session->hub->worker->station, &connection->post, adopt);
 }

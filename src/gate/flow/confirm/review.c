@@ -176,13 +176,8 @@ static enum step read_next(struct request *request)
 	step->is_pausing = false;
 	for (size_t i = 0; i < step->read_count; i++) {
 		arena_init(&step->find_mem[i], INT32_MAX); /* a stored response is bounded */
-		step->finds[i] = (struct store_command){
-			.kind = STORE_FIND,
-			.mem = &step->find_mem[i],
-			.done = on_found,
-			.owner = request,
-			.find.by_id = true,
-			.operation.id = step->list->writes[step->next + i].id};
+		step->finds[i] = gate_find_command(step->list->writes[step->next + i].id,
+						   &step->find_mem[i], on_found, request);
 		gate_ask(&request->worker->station, &step->finds[i]);
 	}
 	return FLOW_WAITS;

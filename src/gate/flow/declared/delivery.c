@@ -255,14 +255,9 @@ enum step step_deliver_start(struct request *request)
 	find = arena_alloc(&own->report_mem, sizeof(*find));
 	if (!find)
 		return step_deliver_finish(request);
-	*find = (struct store_command){
-		.kind = STORE_FIND,
-		.mem = &own->report_mem,
-		.done = on_stored,
-		.owner = request,
-		.find = {.by_id = true, .report = REPORTS_SUCCESS, .withdraws_report = stored},
-		.operation.id = request->result.id,
-	};
+	*find = gate_find_command(request->result.id, &own->report_mem, on_stored, request);
+	find->find.report = REPORTS_SUCCESS;
+	find->find.withdraws_report = stored;
 	gate_ask(&request->worker->station, find);
 	return FLOW_WAITS;
 }

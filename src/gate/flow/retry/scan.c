@@ -75,12 +75,7 @@ static enum step read_write(struct request *request)
 	search->generation = request->generation;
 	generation_hold(search->generation);
 	search->request = request;
-	search->found = (struct store_command){.kind = STORE_FIND,
-					       .mem = &search->mem,
-					       .done = on_found,
-					       .owner = search,
-					       .find.by_id = true,
-					       .operation.id = request->scan->write};
+	search->found = gate_find_command(request->scan->write, &search->mem, on_found, search);
 	gate_ask(&request->worker->station, &search->found);
 	return FLOW_WAITS;
 }
