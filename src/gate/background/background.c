@@ -54,7 +54,8 @@ size_t lane_asks_max(const struct lane *lane)
 
 bool lane_is_ready(const struct lane *lane)
 {
-	return lane->is_declared && transport_is_ready(lane->generation, lane->index);
+	return lane->is_declared &&
+	       transport_reaches(lane->background->gate, lane->generation->settings, lane->index);
 }
 
 /* Look for what is due, if there is room for it. */
@@ -144,24 +145,21 @@ struct generation *background_generation_of(struct background *background, struc
 	return adopter ? adopter : best;
 }
 
-static void take_environment(void *context, const struct waiter *waiter)
-{
-	struct waiter *wanted = context;
-
-	if (waiter->environment && operation_id_equal(&waiter->id, &wanted->id))
-		wanted->environment = waiter->environment;
-}
-
 struct waiter_search {
 	const struct operation_id *id;
 	enum waiter_kind found;
+	int64_t environment; /* of the last one that has any */
 };
 
 static void find_waiter(void *context, const struct waiter *waiter)
 {
 	struct waiter_search *search = context;
 
-	if (search->found != WAITER_FOR_RESEND && operation_id_equal(&waiter->id, search->id))
+	if (!operation_id_equal(&waiter->id, search->id))
+		return;
+	if (waiter->environment)
+		search->environment = waiter->environment;
+	if (search->found != WAITER_FOR_RESEND)
 		search->found = waiter->wants_resend ? WAITER_FOR_RESEND : WAITER_FOR_RESULT;
 }
 
@@ -178,14 +176,14 @@ struct generation *background_probing_generation(struct background *background,
 						 const struct store_operation *operation)
 {
 	const struct action *action = operation_action(newest->settings, operation);
-	struct waiter wanted = {.id = operation->id};
+	struct waiter_search wanted = {&operation->id};
 	uint64_t stored;
 
 	if (!action || !action->probe.command)
 		return newest;
 	if (str_to_u64(recovery_record_read(operation->probe).gateway, INT64_MAX, &stored))
 		wanted.environment = (int64_t)stored;
-	waiting_visit(&background->gate->waiting, take_environment, &wanted);
+	waiting_visit(&background->gate->waiting, find_waiter, &wanted);
 	if (!wanted.environment || wanted.environment == action->probe.command->environment)
 		return newest;
 	list_for_each_entry (struct generation, other, &background->generations.list, link) {
@@ -387,7 +385,7 @@ static bool add_wish(struct background *background, const struct wish *wanted)
 	return true;
 }
 
-static bool post_wish(struct gate *gate, const struct wish *wish)
+bool background_wish(struct gate *gate, const struct operation_id *id, enum wish_kind kind)
 {
 	struct background *background = gate->background;
 	bool is_added;
@@ -395,24 +393,9 @@ static bool post_wish(struct gate *gate, const struct wish *wish)
 	if (atomic_load(&gate->is_draining))
 		return false;
 	pthread_mutex_lock(&background->lock);
-	is_added = add_wish(background, wish);
+	is_added = add_wish(background, &(struct wish){.id = *id, .kind = kind});
 	pthread_mutex_unlock(&background->lock);
 	return is_added;
-}
-
-bool background_find_out(struct gate *gate, const struct operation_id *id)
-{
-	return post_wish(gate, &(struct wish){.id = *id, .kind = WISH_RETRY});
-}
-
-bool background_resend_slow(struct gate *gate, const struct operation_id *id)
-{
-	return post_wish(gate, &(struct wish){.id = *id, .kind = WISH_SLOW});
-}
-
-bool background_probe(struct gate *gate, const struct operation_id *id)
-{
-	return post_wish(gate, &(struct wish){.id = *id, .kind = WISH_PROBE});
 }
 
 bool background_next_wish(struct background *background, struct wish *out)
@@ -668,7 +651,7 @@ static void run_drain(struct loop_post *post)
 	background->is_draining = true;
 	list_for_each_entry (struct lane, lane, &background->lanes, link)
 		lane_wait(lane);
-	lapser_stop(&background->lapser);
+	loop_timer_cancel(&background->lapser.timer);
 	notifier_stop(&background->notifier);
 	health_stop(background);
 	break_off_questions(background);
@@ -701,22 +684,6 @@ void background_stop(struct gate *gate)
 		station_stop(&gate->background->station);
 }
 
-static void free_wishes(struct background *background)
-{
-	struct wish unused;
-
-	while (background_next_wish(background, &unused))
-		continue;
-}
-
-static void free_lanes(struct background *background)
-{
-	list_for_each_entry (struct lane, lane, &background->lanes, link) {
-		drop_wishes(lane);
-		lane_free(lane);
-	}
-}
-
 /* What is left behind keeps what it needs: the process is about to end. */
 void background_close(struct gate *gate)
 {
@@ -727,8 +694,12 @@ void background_close(struct gate *gate)
 		left_behind = background;
 		return;
 	}
-	free_wishes(background);
-	free_lanes(background);
+	while (background_next_wish(background, &(struct wish){}))
+		continue;
+	list_for_each_entry (struct lane, lane, &background->lanes, link) {
+		drop_wishes(lane);
+		lane_free(lane);
+	}
 	if (background->generation)
 		generations_free(&background->generations);
 	if (background->has_loop)

@@ -31,18 +31,21 @@ void background_poke(struct gate *gate);
 bool background_is_dormant(const struct gate *gate);
 void background_wake(struct gate *gate);
 
+/* Strongest first. */
+enum wish_kind {
+	WISH_SLOW,  /* its sender outwaits the short default timeout, so a resend gets a longer one
+		     */
+	WISH_RETRY, /* of a client that waits */
+	WISH_PROBE, /* one probe, after which nothing is resent */
+	WISH_DUE,   /* the reconciler's own */
+};
+
 /*
  * Find out about this unknown operation now: somebody waits in the waiting room, and is called
  * once this try has ended, whatever came of it. Any thread. False: there are too many; nobody
  * will be called for it.
  */
-bool background_find_out(struct gate *gate, const struct operation_id *id);
-
-/* The same for a sender that outwaits the short default timeout. A resend gets a longer one. */
-bool background_resend_slow(struct gate *gate, const struct operation_id *id);
-
-/* The same with one probe, after which nothing is resent. */
-bool background_probe(struct gate *gate, const struct operation_id *id);
+bool background_wish(struct gate *gate, const struct operation_id *id, enum wish_kind kind);
 
 /*
  * Its life, all from the control thread and as a worker's (gate.h). Open: 0, or a failure, after

@@ -51,6 +51,8 @@ struct lane {
 	/* the reconciler's */
 	unsigned trying;
 	bool is_looking, looks_again;
+	struct store_command due; /* while it is looking */
+	struct arena due_mem;
 	int64_t ask_ms;
 	int64_t handed_over_ms; /* monotonic: until then, other gateways take what is due */
 	struct list wishes;	/* that wait for room */
@@ -92,7 +94,7 @@ struct notifier {
 struct wish {
 	struct list link;
 	struct operation_id id;
-	enum wish_kind { WISH_SLOW, WISH_RETRY, WISH_PROBE, WISH_DUE } kind; /* strongest first */
+	enum wish_kind kind;
 	uint64_t account; /* while it waits in a lane */
 };
 
@@ -124,6 +126,8 @@ struct background {
 	struct loop_timer health_timer; /* see health.c */
 	struct list health_checks;
 	bool is_listing; /* those that nobody would see to: stranded.c */
+	struct store_command listing;
+	struct arena listing_mem;
 	bool has_loop, is_running;
 
 	/* wishes, filled by any thread */
@@ -227,10 +231,9 @@ void background_line(struct log_line *line, const struct background *background,
 /* Say which operations no lane will ever see to, since their upstream is not declared. */
 void stranded_look(struct background *background);
 
-/* lapser.c: look for questions whose time is over; end what is under way before closing. */
+/* lapser.c: look for questions whose time is over. */
 void lapser_init(struct lapser *lapser, struct background *background);
 void lapser_look(struct lapser *lapser);
-void lapser_stop(struct lapser *lapser);
 
 /* notifier.c: look for what is to be told; break off what is being told. */
 void notifier_init(struct notifier *notifier, struct background *background);

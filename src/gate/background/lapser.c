@@ -99,8 +99,3 @@ void lapser_init(struct lapser *lapser, struct background *background)
 	lapser->background = background;
 	loop_timer_init(&lapser->timer, time_to_look);
 }
-
-void lapser_stop(struct lapser *lapser)
-{
-	loop_timer_cancel(&lapser->timer);
-}

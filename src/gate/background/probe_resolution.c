@@ -39,8 +39,6 @@ static void begin(struct loop_post *post)
 	trial->id = resolution->id;
 	trial->is_wished = true;
 	trial->resolution = resolution;
-	background->finds++;
-	list_append(&background->tries, &trial->link);
 	trial_start(trial);
 }
 

@@ -52,6 +52,11 @@ void trial_start(struct trial *trial)
 {
 	struct background *background = trial->background;
 
+	if (trial->lane)
+		trial->lane->trying++;
+	else
+		background->finds++;
+	list_append(&background->tries, &trial->link);
 	trial->generation = background->generation;
 	generation_hold(trial->generation);
 	arena_init(&trial->mem, BACKGROUND_MEMORY);

@@ -27,7 +27,7 @@ void trial_finish(struct trial *trial)
 	if (trial->resolution) { /* it stores only a verdict, so leave the send to another trial */
 		trial->why = "the probe found nothing, and the gateway is finishing this write";
 		if (!trial->resolution->is_dry_run)
-			(void)background_probe(background->gate, &trial->id);
+			(void)background_wish(background->gate, &trial->id, WISH_PROBE);
 	}
 	if (trial->resolution || background->is_draining || trial->throttled_ms ||
 	    !peers_cache_is_valid(background->gate))

@@ -37,11 +37,6 @@ static bool try_it(struct background *background, struct lane *lane, const struc
 	trial->only_probes = wish && wish->kind == WISH_PROBE;
 	trial->is_slow = wish && wish->kind == WISH_SLOW;
 	trial->lane = lane;
-	if (lane)
-		lane->trying++;
-	else
-		background->finds++;
-	list_append(&background->tries, &trial->link);
 	trial_start(trial);
 	return true;
 }
@@ -89,17 +84,10 @@ static void grant_wishes(struct lane *lane)
 
 /* What is due. */
 
-struct due {
-	struct lane *lane;
-	struct store_command command;
-	struct arena mem;
-};
-
 /* They are leased to us: where a wish has taken the room meanwhile, they are tried all the same. */
 static void told_due(struct store_command *command)
 {
-	struct due *due = command->owner;
-	struct lane *lane = due->lane;
+	struct lane *lane = command->owner;
 	struct background *background = lane->background;
 
 	lane->is_looking = false;
@@ -120,8 +108,7 @@ static void told_due(struct store_command *command)
 		else
 			try_it(background, lane, &operation->id, NULL);
 	}
-	arena_fini(&due->mem);
-	free(due);
+	arena_fini(&lane->due_mem);
 	if (lane->looks_again)
 		reconciler_look(lane);
 	lane_wait(lane);
@@ -129,20 +116,14 @@ static void told_due(struct store_command *command)
 
 static void look(struct lane *lane)
 {
-	struct due *due = calloc(1, sizeof(*due));
 	bool is_full = lane->trying >= lane_asks_max(lane);
 
-	if (!due) {
-		lane_rest(lane);
-		return;
-	}
-	due->lane = lane;
-	arena_init(&due->mem, BACKGROUND_MEMORY);
-	due->command = (struct store_command){
+	arena_init(&lane->due_mem, BACKGROUND_MEMORY);
+	lane->due = (struct store_command){
 		.kind = STORE_DUE,
-		.mem = &due->mem,
+		.mem = &lane->due_mem,
 		.done = told_due,
-		.owner = due,
+		.owner = lane,
 		.take.limit = is_full ? BACKLOG_PAGE : lane_asks_max(lane) - lane->trying,
 		.take.is_deferred = is_full,
 		.operation = {.upstream = lane->name},
@@ -150,7 +131,7 @@ static void look(struct lane *lane)
 	lane->is_looking = true;
 	lane->looks_again = false;
 	lane->background->commands++;
-	gate_ask(&lane->background->station, &due->command);
+	gate_ask(&lane->background->station, &lane->due);
 }
 
 static bool takes_more(const struct lane *lane)

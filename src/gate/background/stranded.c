@@ -13,17 +13,9 @@
 #include "gate/project/adoption.h"
 #include "gate/project/project.h"
 
-#include <stdlib.h>
-
 enum { STRANDED_MEMORY = 8 * 1024 * 1024 };
 
-struct listing {
-	struct background *background;
-	struct store_command command;
-	struct arena mem;
-};
-
-static void list_state(struct listing *listing, enum operation_state state);
+static void list_state(struct background *background, enum operation_state state);
 
 static bool is_the_gates(const struct store_operation *operation)
 {
@@ -48,57 +40,42 @@ static void warn_of(struct background *background, const struct store_operation 
 	else if (lane && record_is_finishing(operation) &&
 		 finish_obstacle(operation_action(lane->generation->settings, operation), operation,
 				 background_wall_ms(background)))
-		(void)background_probe(background->gate, &operation->id);
-}
-
-static void finish(struct listing *listing)
-{
-	listing->background->is_listing = false;
-	free(listing);
+		(void)background_wish(background->gate, &operation->id, WISH_PROBE);
 }
 
 static void listed(struct store_command *command)
 {
-	struct listing *listing = command->owner;
-	struct background *background = listing->background;
+	struct background *background = command->owner;
 	enum operation_state state = command->list.filter_state;
 
 	background->commands--;
 	for (size_t i = 0; command->result == 0 && i < command->list.found_count; i++)
 		warn_of(background, &command->list.found[i]);
-	arena_fini(&listing->mem);
+	arena_fini(&background->listing_mem);
+	background->is_listing = false;
 	if (state != STATE_UNKNOWN && !background->is_draining)
-		list_state(listing, state == STATE_QUEUED ? STATE_RUNNING : STATE_UNKNOWN);
-	else
-		finish(listing);
+		list_state(background, state == STATE_QUEUED ? STATE_RUNNING : STATE_UNKNOWN);
 }
 
-static void list_state(struct listing *listing, enum operation_state state)
+static void list_state(struct background *background, enum operation_state state)
 {
-	arena_init(&listing->mem, STRANDED_MEMORY);
-	listing->command = (struct store_command){
+	arena_init(&background->listing_mem, STRANDED_MEMORY);
+	background->listing = (struct store_command){
 		.kind = STORE_LIST,
-		.mem = &listing->mem,
+		.mem = &background->listing_mem,
 		.done = listed,
-		.owner = listing,
+		.owner = background,
 		.list.filter_state = state,
 		.list.filter_blocking = state == STATE_UNKNOWN,
 		.page.limit = STORE_LIST_MAX,
 	};
-	listing->background->commands++;
-	gate_ask(&listing->background->station, &listing->command);
+	background->is_listing = true;
+	background->commands++;
+	gate_ask(&background->station, &background->listing);
 }
 
 void stranded_look(struct background *background)
 {
-	struct listing *listing;
-
-	if (background->is_listing)
-		return;
-	listing = calloc(1, sizeof(*listing));
-	if (!listing)
-		return;
-	listing->background = background;
-	background->is_listing = true;
-	list_state(listing, STATE_QUEUED);
+	if (!background->is_listing)
+		list_state(background, STATE_QUEUED);
 }

@@ -52,7 +52,7 @@ static enum step ask_and_sit(struct request *request)
 	request->looked_epoch = request->epoch;
 	if (!step_wait_enter(request))
 		return STEP_CLAIM;
-	if (!background_find_out(request->worker->gate, &request->result.id))
+	if (!background_wish(request->worker->gate, &request->result.id, WISH_RETRY))
 		return step_wait_leave(request);
 	/* A retry that may be sent after this probe must see its result. */
 	if (policy_is_declared_write(&request->policy) && request->wait_until_ms &&

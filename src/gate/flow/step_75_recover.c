@@ -92,7 +92,7 @@ static void on_poll(struct store_command *find)
 		return;
 	}
 	if (asks)
-		background_resend_slow(request->worker->gate, &request->result.id);
+		background_wish(request->worker->gate, &request->result.id, WISH_SLOW);
 	waiting_sit(&request->waiter, MIN(MIN(age_ms / 30, RESEND_PAUSE_MAX_MS), left_ms));
 }
 
@@ -115,7 +115,7 @@ static enum step probe(struct request *request)
 
 	request->recover_phase = RECOVER_PROBES;
 	if (!is_worth_probing(request) || !step_wait_enter(request) ||
-	    !background_probe(request->worker->gate, &request->result.id))
+	    !background_wish(request->worker->gate, &request->result.id, WISH_PROBE))
 		return may_be_sent_later(request) ? read_result(request) : STEP_ANSWER;
 	request->waiter.seen_state = STATE_UNKNOWN;
 	waiting_sit(&request->waiter, max_ms && max_ms < wait_ms ? max_ms : wait_ms);

@@ -15,11 +15,6 @@ const struct transport *transport_of(const struct generation *generation, size_t
 	return atomic_load(&generation_gate(generation)->tool_transport);
 }
 
-bool transport_is_ready(const struct generation *generation, size_t upstream)
-{
-	return transport_reaches(generation_gate(generation), generation->settings, upstream);
-}
-
 bool transport_reaches(struct gate *gate, const struct settings *settings, size_t upstream)
 {
 	const struct transport *transport = atomic_load(&gate->tool_transport);

@@ -538,12 +538,12 @@ static void what_honours_a_key_is_sent_again(void **state)
 	struct store_command lost = lose(world, "/keyed");
 
 	atomic_store(&world->manner, DROP);
-	assert_true(background_find_out(&world->gate, &lost.operation.id));
+	assert_true(background_wish(&world->gate, &lost.operation.id, WISH_RETRY));
 	while (!atomic_load(&world->posts))
 		poll(NULL, 0, TURN_MS);
 	wait_for(world, &lost.operation.id, STATE_UNKNOWN);
 	while (find(world, &lost.operation.id).operation.state == STATE_UNKNOWN) {
-		background_find_out(&world->gate, &lost.operation.id);
+		background_wish(&world->gate, &lost.operation.id, WISH_RETRY);
 		poll(NULL, 0, TURN_MS);
 	}
 	wait_for(world, &lost.operation.id, STATE_COMPLETED);
@@ -559,7 +559,7 @@ static void a_second_sending_that_does_not_arrive_leaves_it_unknown(void **state
 	struct store_command lost = lose(world, "/keyed");
 
 	atomic_store(&world->manner, BUSY);
-	assert_true(background_find_out(&world->gate, &lost.operation.id));
+	assert_true(background_wish(&world->gate, &lost.operation.id, WISH_RETRY));
 	while (!atomic_load(&world->posts))
 		poll(NULL, 0, TURN_MS);
 	wait_for(world, &lost.operation.id, STATE_UNKNOWN);
@@ -572,13 +572,13 @@ static void resend_in_doubt(struct world *world, enum store_fault_kind kind)
 
 	spoil(world, 0, kind);
 	begun = atomic_load(&world->script.transactions);
-	assert_true(background_find_out(&world->gate, &lost.operation.id));
+	assert_true(background_wish(&world->gate, &lost.operation.id, WISH_RETRY));
 	while (atomic_load(&world->script.transactions) == begun)
 		poll(NULL, 0, TURN_MS);
 	wait_for(world, &lost.operation.id, STATE_UNKNOWN);
 	assert_int_equal(atomic_load(&world->posts), 0);
 	while (find(world, &lost.operation.id).operation.state == STATE_UNKNOWN) {
-		background_find_out(&world->gate, &lost.operation.id);
+		background_wish(&world->gate, &lost.operation.id, WISH_RETRY);
 		poll(NULL, 0, TURN_MS);
 	}
 	wait_for(world, &lost.operation.id, STATE_COMPLETED);
@@ -606,7 +606,7 @@ static void what_is_found_has_happened(void **state)
 	struct store_command lost = lose(world, "/probed"), found;
 
 	atomic_store(&world->is_there, true);
-	assert_true(background_find_out(&world->gate, &lost.operation.id));
+	assert_true(background_wish(&world->gate, &lost.operation.id, WISH_RETRY));
 	found = wait_for(world, &lost.operation.id, STATE_COMPLETED);
 	assert_int_equal(found.operation.answer.status, 201);
 	assert_text(found.operation.answer.headers, STR("Content-Type: application/json\r\n"));
@@ -621,7 +621,7 @@ static void what_is_absent_may_be_tried_again_once_it_has_settled(void **state)
 	int64_t lost_ms = env_wall_ms(&env_machine);
 	struct store_command lost = lose(world, "/probed"), found;
 
-	assert_true(background_find_out(&world->gate, &lost.operation.id));
+	assert_true(background_wish(&world->gate, &lost.operation.id, WISH_RETRY));
 	found = wait_for(world, &lost.operation.id, STATE_QUEUED);
 	assert_true(env_wall_ms(&env_machine) - lost_ms >= 2900);
 	assert_in_range(count_outcomes(&found, OUTCOME_UNKNOWN), 1, 4); /* at probe.every */
@@ -653,7 +653,7 @@ static void many_wishes_are_one_question(void **state)
 
 	atomic_store(&world->is_there, true);
 	for (int i = 0; i < 10 * BACKGROUND_WISHES_MAX; i++)
-		assert_true(background_find_out(&world->gate, &lost.operation.id));
+		assert_true(background_wish(&world->gate, &lost.operation.id, WISH_RETRY));
 	wait_for(world, &lost.operation.id, STATE_COMPLETED);
 	poll(NULL, 0, 100);
 	assert_int_equal(atomic_load(&world->gets), 1);
@@ -664,7 +664,7 @@ static void a_wish_for_what_is_not_there_harms_nobody(void **state)
 	struct world *world = *state;
 	struct operation_id nobody = {{1}};
 
-	assert_true(background_find_out(&world->gate, &nobody));
+	assert_true(background_wish(&world->gate, &nobody, WISH_RETRY));
 	what_is_found_has_happened(state);
 	assert_int_equal(atomic_load(&world->gets), 1);
 }
