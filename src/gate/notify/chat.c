@@ -177,6 +177,19 @@ static void append_expiry(struct chat *chat, int64_t left_ms)
 		buf_printf(&chat->details, "\nExpires within 2 minutes.");
 }
 
+/* The title of a summary has its count between `before` and `after`. */
+static void set_heading(struct chat *chat, const char *tag, const char *link_text,
+			const char *title, const char *before, const char *after)
+{
+	if (after && chat->message->count != 1)
+		snprintf(chat->title, sizeof(chat->title), "%s%zu%s", before, chat->message->count,
+			 after);
+	else
+		snprintf(chat->title, sizeof(chat->title), "%s", title);
+	chat->link_text = link_text;
+	chat->tag = tag;
+}
+
 static void describe_approval(struct chat *chat)
 {
 	const struct notify_message *message = chat->message;
@@ -184,13 +197,8 @@ static void describe_approval(struct chat *chat)
 	struct str consequence = text_in(chat, approval->shown, "consequence");
 	[[gnu::cleanup(buf_fini)]] struct buf summary = {.max = SCRATCH_MAX};
 
-	if (message->count == 1)
-		snprintf(chat->title, sizeof(chat->title), "Approval needed");
-	else
-		snprintf(chat->title, sizeof(chat->title), "%zu requests need approval",
-			 message->count);
-	chat->link_text = "Review in the console";
-	chat->tag = "raised_hand";
+	set_heading(chat, "raised_hand", "Review in the console", "Approval needed", "",
+		    " requests need approval");
 	mask_summary(text_in(chat, approval->shown, "summary"), message->found->operation.path,
 		     false, &summary);
 	append_operation(chat, buf_str(&summary));
@@ -205,13 +213,8 @@ static void describe_unknown(struct chat *chat)
 {
 	const struct notify_message *message = chat->message;
 
-	if (message->count == 1)
-		snprintf(chat->title, sizeof(chat->title), "A write has an unknown outcome");
-	else
-		snprintf(chat->title, sizeof(chat->title), "%zu writes have an unknown outcome",
-			 message->count);
-	chat->link_text = "Resolve in the console";
-	chat->tag = "warning";
+	set_heading(chat, "warning", "Resolve in the console", "A write has an unknown outcome", "",
+		    " writes have an unknown outcome");
 	append_operation(chat, text_in(chat, message->found->operation.summary, "text"));
 	buf_printf(&chat->details, "\n%s may or may not have executed. %s",
 		   message->count == 1 ? "It" : "They",
@@ -224,13 +227,9 @@ static void describe_unfinished(struct chat *chat)
 {
 	const struct notify_message *message = chat->message;
 
-	if (message->count == 1)
-		snprintf(chat->title, sizeof(chat->title), "The gateway could not finish a write");
-	else
-		snprintf(chat->title, sizeof(chat->title),
-			 "The gateway could not finish %zu writes", message->count);
-	chat->link_text = "Review in the console";
-	chat->tag = "warning";
+	set_heading(chat, "warning", "Review in the console",
+		    "The gateway could not finish a write", "The gateway could not finish ",
+		    " writes");
 	append_operation(chat, text_in(chat, message->found->operation.summary, "text"));
 	buf_printf(&chat->details,
 		   "\nIts state is %s, and its client may have gone on. The gateway will not send "
@@ -240,9 +239,8 @@ static void describe_unfinished(struct chat *chat)
 
 static void describe_hold(struct chat *chat)
 {
-	snprintf(chat->title, sizeof(chat->title), "Writes are paused after a restore");
-	chat->link_text = "Open the console";
-	chat->tag = "stop_sign";
+	set_heading(chat, "stop_sign", "Open the console", "Writes are paused after a restore",
+		    NULL, NULL);
 	buf_printf(&chat->details,
 		   "The gateway rejects new writes, because writes made since the backup would "
 		   "execute again. Reconcile them, then run: counterfoil restore --acknowledge");
@@ -269,12 +267,8 @@ static void describe_cap(struct chat *chat)
 	size_t count = chat->message->count;
 	char cap[CAP_TEXT], until[25];
 
-	if (count == 1)
-		snprintf(chat->title, sizeof(chat->title), "A cap has refused a write");
-	else
-		snprintf(chat->title, sizeof(chat->title), "%zu caps have refused writes", count);
-	chat->link_text = "Open the console";
-	chat->tag = "stop_sign";
+	set_heading(chat, "stop_sign", "Open the console", "A cap has refused a write", "",
+		    " caps have refused writes");
 	buf_printf(&chat->details, "%s: %s\nAction: ", count > 1 ? "The first" : "Cap",
 		   cap_describe(&use->cap, cap));
 	append_escaped(chat, use->action, NAME_MAX_BYTES, false);

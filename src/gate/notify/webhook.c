@@ -19,34 +19,24 @@ enum { SIGNATURES_MAX = 8 * 1024, PATH_SHOWN = 1024 };
 
 const char *notify_event_name(enum notice_event event)
 {
-	switch (event) {
-	case NOTICE_ASKED:
-		return "approval.asked";
-	case NOTICE_AGREED:
-		return "approval.agreed";
-	case NOTICE_APPROVED:
-		return "approval.approved";
-	case NOTICE_DENIED:
-		return "approval.denied";
-	case NOTICE_EXPIRED:
-		return "approval.expired";
-	case NOTICE_WITHDRAWN:
-		return "approval.withdrawn";
-	case NOTICE_RECONCILING:
-	case NOTICE_UNKNOWN:
-		return "operation.unknown";
-	case NOTICE_UNFINISHED:
-		return "operation.unfinished";
-	case NOTICE_RESTORE_HOLD:
-		return "restore.hold";
-	case NOTICE_CAP_REACHED:
-		return "cap.reached";
-	case NOTICE_PAUSED:
-		return "upstream.paused";
-	case NOTICE_RESUMED:
-		return "upstream.resumed";
-	}
-	return "approval.changed";
+	static const char *const names[] = {
+		[NOTICE_ASKED] = "approval.asked",
+		[NOTICE_AGREED] = "approval.agreed",
+		[NOTICE_APPROVED] = "approval.approved",
+		[NOTICE_DENIED] = "approval.denied",
+		[NOTICE_EXPIRED] = "approval.expired",
+		[NOTICE_WITHDRAWN] = "approval.withdrawn",
+		[NOTICE_RECONCILING] = "operation.unknown",
+		[NOTICE_UNKNOWN] = "operation.unknown",
+		[NOTICE_UNFINISHED] = "operation.unfinished",
+		[NOTICE_RESTORE_HOLD] = "restore.hold",
+		[NOTICE_CAP_REACHED] = "cap.reached",
+		[NOTICE_PAUSED] = "upstream.paused",
+		[NOTICE_RESUMED] = "upstream.resumed",
+	};
+
+	return event < sizeof(names) / sizeof(names[0]) && names[event] ? names[event]
+									: "approval.changed";
 }
 
 struct str notify_link(const struct notify_message *message)

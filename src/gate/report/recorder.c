@@ -205,14 +205,6 @@ static struct store_attempt attempt_of(struct recording *recording,
 	};
 }
 
-static void describe_claim(struct recording *recording, const struct recorded_write *write)
-{
-	struct store_claim *claim = &recording->command.claim;
-
-	claim->blocking.kind = BLOCKING_WINDOW;
-	claim->retention_ms = recording->retention_ms = write->policy->plain_retention_ms;
-}
-
 struct recording *recording_begin(struct worker *worker, const struct recorded_write *write)
 {
 	struct recording *recording = worker->is_drained ? NULL : calloc(1, sizeof(*recording));
@@ -229,7 +221,9 @@ struct recording *recording_begin(struct worker *worker, const struct recorded_w
 	recording->command.kind = STORE_CLAIM;
 	recording->command.attempt = attempt_of(recording, write);
 	describe_operation(recording, write);
-	describe_claim(recording, write);
+	recording->command.claim.blocking.kind = BLOCKING_WINDOW;
+	recording->retention_ms = write->policy->plain_retention_ms;
+	recording->command.claim.retention_ms = recording->retention_ms;
 	if (recording->lacks_memory) {
 		destroy(recording);
 		return NULL;

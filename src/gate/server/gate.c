@@ -324,11 +324,6 @@ int gate_start(struct gate *gate, char *why, size_t why_size)
 
 /* Reloading. */
 
-static void refuse_reload(struct gate *gate, const char *why)
-{
-	reload_refuse(gate, &gate->refused_reload, gate->config_file, why);
-}
-
 bool gate_is_reloading(struct gate *gate)
 {
 	for (unsigned i = 0; i < gate->worker_count; i++) {
@@ -360,75 +355,61 @@ static void put_in_force(struct gate *gate, struct settings_hold *hold)
 	log_note(gate->log, LOG_INFO, "reloaded", "file", gate->config_file);
 }
 
-/* NULL: nothing is. While draining, new clients of services would not be given up in time. */
-static const char *against_reload(struct gate *gate, bool needs_file)
+/* NULL, or why the running gateway cannot take these settings. */
+static const char *prepare_reload(struct gate *gate, struct settings *settings, struct str server,
+				  char why[PROJECT_WHY_SIZE])
 {
-	if (!gate->config_file && needs_file)
-		return "there is no configuration file to reload";
-	return atomic_load(&gate->is_draining) ? "the gateway is stopping" : NULL;
-}
-
-static int add_implicit(struct gate *gate, struct settings *settings, struct str server)
-{
-	int r = settings_add_implicit_servers(settings, gate_settings(gate), server);
-
-	return r == 0 ? qualify_own(gate, settings) : r;
-}
-
-static bool reload(struct gate *gate, struct str server, bool needs_file)
-{
-	bool is_reloaded = false;
-	struct settings *settings = NULL;
-	struct settings_hold *hold;
-	[[gnu::cleanup(settings_report_fini)]] struct settings_report report = {};
-	const char *against = against_reload(gate, needs_file);
-	char why[PROJECT_WHY_SIZE] = "";
-
-	if (against) {
-		log_note(gate->log, LOG_WARNING, "reload-refused", "what", against);
-		return false;
-	}
-	if (gate_is_reloading(gate)) {
-		/* the file may have changed since: read it once more, then */
-		loop_timer_start(&gate->control.loop, &gate->reload_timer, RELOAD_AGAIN_MS);
-		return false;
-	}
-	if (settings_load(gate->config_file, &gate->overrides, &settings, &report) != 0) {
-		reload_refuse_errors(gate, &report);
-	} else if (settings_reloadable(gate_settings(gate), settings, gate->config_file, &report) !=
-		   0) {
-		reload_refuse_errors(gate, &report);
-		settings_free(settings);
-	} else if (!settings->upstream_count && !settings->mcp.server_count &&
-		   !gate->overrides.is_background) {
-		refuse_reload(gate, "no upstream is configured; add upstreams.default");
-		settings_free(settings);
-	} else if (add_implicit(gate, settings, server) != 0) {
-		refuse_reload(gate, "out of memory");
-		settings_free(settings);
-	} else if (vault_reload(gate->vault, &settings->master_key, why, sizeof(why)) != 0) {
-		refuse_reload(gate, why);
-		settings_free(settings);
-	} else if (settings_hold_new(settings, gate->secrets, &hold, why, sizeof(why)) != 0) {
-		refuse_reload(gate, why);
-	} else if (check_keys(gate, settings, why, sizeof(why)) != 0) {
-		refuse_reload(gate, why);
-		settings_hold_drop(hold);
-	} else {
-		put_in_force(gate, hold);
-		is_reloaded = true;
-	}
-	return is_reloaded;
-}
-
-bool gate_reload(struct gate *gate)
-{
-	return reload(gate, STR(""), true);
+	if (!settings->upstream_count && !settings->mcp.server_count &&
+	    !gate->overrides.is_background)
+		return "no upstream is configured; add upstreams.default";
+	if (settings_add_implicit_servers(settings, gate_settings(gate), server) != 0 ||
+	    qualify_own(gate, settings) != 0)
+		return "out of memory";
+	return vault_reload(gate->vault, &settings->master_key, why, PROJECT_WHY_SIZE) != 0 ? why
+											    : NULL;
 }
 
 bool gate_reload_with_server(struct gate *gate, struct str server)
 {
-	return reload(gate, server, !server.len);
+	struct settings *settings = NULL;
+	struct settings_hold *hold = NULL;
+	[[gnu::cleanup(settings_report_fini)]] struct settings_report report = {};
+	/* While draining, new clients of services would not be given up in time. */
+	const char *against = atomic_load(&gate->is_draining) ? "the gateway is stopping" : NULL;
+	char why[PROJECT_WHY_SIZE] = "";
+
+	if (!gate->config_file && !server.len)
+		against = "there is no configuration file to reload";
+	if (against) {
+		log_note(gate->log, LOG_WARNING, "reload-refused", "what", against);
+		return false;
+	}
+	if (gate_is_reloading(
+		    gate)) { /* the file may have changed since: read it once more, then */
+		loop_timer_start(&gate->control.loop, &gate->reload_timer, RELOAD_AGAIN_MS);
+		return false;
+	}
+	if (settings_load(gate->config_file, &gate->overrides, &settings, &report) != 0 ||
+	    settings_reloadable(gate_settings(gate), settings, gate->config_file, &report) != 0) {
+		reload_refuse_errors(gate, &report);
+		settings_free(settings);
+	} else if ((against = prepare_reload(gate, settings, server, why))) {
+		reload_refuse(gate, &gate->refused_reload, gate->config_file, against);
+		settings_free(settings);
+	} else if (settings_hold_new(settings, gate->secrets, &hold, why, sizeof(why)) != 0 ||
+		   check_keys(gate, settings, why, sizeof(why)) != 0) {
+		reload_refuse(gate, &gate->refused_reload, gate->config_file, why);
+		settings_hold_drop(hold);
+	} else {
+		put_in_force(gate, hold);
+		return true;
+	}
+	return false;
+}
+
+bool gate_reload(struct gate *gate)
+{
+	return gate_reload_with_server(gate, STR(""));
 }
 
 static void reload_again(struct loop_timer *timer)

@@ -139,8 +139,6 @@ void generation_free(struct generation *generation)
 	}
 	if (generation->notify)
 		client_release(generation->notify);
-	free(generation->clients);
-	free(generation->token_clients);
 	settings_hold_drop(generation->hold);
 	free(generation);
 }
@@ -229,22 +227,15 @@ static int make_clients(struct generation *generation, unsigned sharers)
 struct generation *generation_new(struct generations *home, struct settings_hold *hold)
 {
 	size_t count = hold->settings->upstream_count;
-	struct generation *generation =
-		calloc(1, sizeof(*generation) + count * sizeof(struct transport *));
+	/* Its three arrays follow it. */
+	struct generation *generation = calloc(1, sizeof(*generation) + 3 * count * sizeof(void *));
 
-	if (generation) {
-		generation->clients = calloc(count, sizeof(struct client *));
-		generation->token_clients = calloc(count, sizeof(struct client *));
-	}
-	if (!generation || !generation->clients || !generation->token_clients) {
-		if (generation) {
-			free(generation->clients);
-			free(generation->token_clients);
-		}
-		free(generation);
+	if (!generation) {
 		settings_hold_drop(hold);
 		return NULL;
 	}
+	generation->clients = (struct client **)(generation->transports + count);
+	generation->token_clients = generation->clients + count;
 	list_append(&home->list, &generation->link);
 	generation->home = home;
 	generation->hold = hold;
