@@ -65,20 +65,9 @@ bool no_proxy_next(struct str *list, struct str *out_entry)
 	return false;
 }
 
-bool no_proxy_has(struct str list, struct str entry)
-{
-	struct str listed;
-
-	while (no_proxy_next(&list, &listed)) {
-		if (str_equal(listed, entry))
-			return true;
-	}
-	return false;
-}
-
 void no_proxy_add(struct buf *list, struct str entry)
 {
-	if (!no_proxy_has(buf_str(list), entry))
+	if (!str_has_part(buf_str(list), ',', entry))
 		buf_printf(list, "%s%.*s", list->len ? "," : "", STR_ARG(entry));
 }
 
@@ -173,9 +162,7 @@ static void write_exemption(struct str entry, struct buf *out)
 
 	if (str_equal(entry, STR("*")))
 		buf_append_str(out, STR("true||"));
-	while (entry.len && (entry.at[0] == '*' || entry.at[0] == '.'))
-		entry = str_from_index(entry, 1);
-	if (host_read(entry, &host))
+	if (host_read(without_wildcard(entry), &host))
 		buf_printf(out, "('.'+h).endsWith('.%s')||", host.name);
 }
 

@@ -32,9 +32,6 @@ bool no_proxy_next(struct str *list, struct str *out_entry);
 /* The value with which a run makes Perl's clients read the proxy variables. */
 #define SWITCH_VALUE "counterfoil"
 
-/* Whether the list has exactly this entry. */
-bool no_proxy_has(struct str list, struct str entry);
-
 /* Appends an entry unless the list has it. */
 void no_proxy_add(struct buf *list, struct str entry);
 

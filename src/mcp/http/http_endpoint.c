@@ -232,10 +232,8 @@ bool mcp_http_serve(struct worker *worker, struct exchange *exchange)
 	if (path.len && !(skip_prefix(&path, STR("/")) && settings_is_server_name(path)))
 		return false;
 	http = mcp_http_new(worker, exchange);
-	if (!http) {
-		exchange_abort(exchange);
+	if (!http)
 		return true;
-	}
 	http->server = path;
 	if (!mcp_http_check_origin(http))
 		return true;

@@ -108,10 +108,8 @@ static void respond(struct received_request *it, int status, struct str error)
 {
 	struct mcp_http *http = mcp_http_new(it->worker, it->exchange);
 
-	if (!http) {
-		exchange_abort(it->exchange);
+	if (!http)
 		return;
-	}
 	if (!it->body.is_batch)
 		http->message = it->body.message;
 	if (error.len)
@@ -237,10 +235,8 @@ static void begin_write(struct received_request *it)
 	struct editor *editor = &it->call.editor;
 	struct str error;
 
-	if (!http) {
-		exchange_abort(it->exchange);
+	if (!http)
 		return;
-	}
 	http->server = str_from(it->call.session->hello.name);
 	http->envelope = it->call.envelope;
 	http->caller = it->call.caller;
@@ -449,15 +445,13 @@ static struct str decode_body(const struct received_request *it)
 {
 	struct str coding = header(it, "Content-Encoding"), text = it->exchange->body_text;
 	struct fingerprint_error unused;
-	struct buf room = {0};
+	[[gnu::cleanup(buf_fini)]] struct buf room = {};
 	int r;
 
 	if (!coding.len)
 		return text.len ? text : STR("");
 	r = coding_decode(coding, text, it->settings->limits.max_arguments, &room, &text, &unused);
-	text = r == 0 ? arena_str(&it->exchange->mem, text) : (struct str){0};
-	buf_fini(&room);
-	return text;
+	return r == 0 ? arena_str(&it->exchange->mem, text) : (struct str){0};
 }
 
 static bool route_body(struct received_request *it)
@@ -568,10 +562,11 @@ bool mcp_intercept(struct worker *worker, struct exchange *exchange, bool is_cla
 		is_taken = false;
 	else if (exchange->is_collecting)
 		is_taken = route_body(&it);
-	else if (it.body.is_expected || it.has_rules)
-		pass_peek(worker, exchange, NULL, it.settings->limits.max_arguments, route);
 	else
-		pass_peek(worker, exchange, NULL, 0, route);
+		pass_peek(worker, exchange, NULL,
+			  it.body.is_expected || it.has_rules ? it.settings->limits.max_arguments
+							      : 0,
+			  route);
 	mcp_envelope_drop(it.call.envelope);
 	editor_fini(&it.call.editor);
 	return is_taken;

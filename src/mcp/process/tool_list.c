@@ -166,6 +166,8 @@ static const char *start(struct client *client, char *const *command, struct str
 
 static void stop(struct client *client)
 {
+	if (client->pid <= 0)
+		return;
 	editor_fini(&client->editor);
 	buf_fini(&client->framer.line);
 	close(client->to_server);
@@ -176,44 +178,35 @@ static void stop(struct client *client)
 
 const char *mcp_tool_list(char *const *command, struct buf *out)
 {
-	struct client client = {0};
+	[[gnu::cleanup(stop)]] struct client client = {};
 	const char *why = start(&client, command, STR(""));
 
-	if (why)
-		return why;
-	why = list(&client, out);
-	stop(&client);
-	return why;
+	return why ? why : list(&client, out);
 }
 
 const char *mcp_tool_list_launch(struct str launch, int limit_ms, mcp_list_watch *watch,
 				 void *owner, struct buf *out)
 {
-	struct client client = {.is_hurried = true, .watch = watch, .owner = owner};
+	[[gnu::cleanup(stop)]] struct client client = {
+		.is_hurried = true, .watch = watch, .owner = owner};
 	const char *why = start(&client, NULL, launch);
 
-	if (why)
-		return why;
 	client.until_ms = env_monotonic_ms(&env_machine) + limit_ms;
-	why = list(&client, out);
-	stop(&client);
-	return why;
+	return why ? why : list(&client, out);
 }
 
 const char *mcp_tool_call(struct str launch, struct str params, struct arena *mem,
 			  struct str *out_result)
 {
-	struct client client = {.is_calling = true};
+	[[gnu::cleanup(stop)]] struct client client = {.is_calling = true};
 	const char *why = launch.len ? start(&client, NULL, launch)
 				     : "the server's command could not be recorded";
 
-	if (why)
-		return why;
-	why = call(&client, params);
+	if (!why)
+		why = call(&client, params);
 	if (!why && client.response.error.len)
 		why = "the server returned an error; check the tool's name and arguments";
 	if (!why)
 		*out_result = arena_str(mem, client.response.result);
-	stop(&client);
 	return why;
 }

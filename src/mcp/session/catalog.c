@@ -18,11 +18,16 @@ enum { REMOTE_TTL_MS = 5000 };
 /* Treating a tool as a write is always safe, so a ttlMs of 0 need not cost a list per write. */
 enum { WRITE_GRACE_MS = 1000 };
 
+/* A part of catalog->schemas. */
+struct kept_schema {
+	size_t at, len;
+};
+
 struct tool {
 	uint64_t name; /* digest */
 	unsigned flags;
 	uint16_t next; /* in its bucket */
-	size_t schema_at, schema_len, output_at, output_len;
+	struct kept_schema input, output;
 };
 
 bool mcp_tool_is_protected(const struct mcp_call *call, struct str name, unsigned flags)
@@ -67,28 +72,23 @@ unsigned mcp_catalog_flags(const struct mcp_session *session, struct str tool)
 	return found ? found->flags : TOOL_UNLISTED;
 }
 
-static struct str schema_of(const struct mcp_catalog *catalog, const struct tool *tool)
+static struct str text_of(const struct mcp_catalog *catalog, struct kept_schema kept)
 {
-	return tool && tool->schema_len
-		       ? str_of(catalog->schemas.at + tool->schema_at, tool->schema_len)
-		       : STR("");
+	return kept.len ? str_of(catalog->schemas.at + kept.at, kept.len) : STR("");
 }
 
 struct str mcp_catalog_schema(const struct mcp_session *session, struct str tool)
 {
-	return schema_of(&session->catalog, find_tool(&session->catalog, tool));
-}
+	const struct tool *found = find_tool(&session->catalog, tool);
 
-static struct str output_of(const struct mcp_catalog *catalog, const struct tool *tool)
-{
-	return tool && tool->output_len
-		       ? str_of(catalog->schemas.at + tool->output_at, tool->output_len)
-		       : STR("");
+	return found ? text_of(&session->catalog, found->input) : STR("");
 }
 
 struct str mcp_catalog_output_schema(const struct mcp_session *session, struct str tool)
 {
-	return output_of(&session->catalog, find_tool(&session->catalog, tool));
+	const struct tool *found = find_tool(&session->catalog, tool);
+
+	return found ? text_of(&session->catalog, found->output) : STR("");
 }
 
 static void finish(struct mcp_catalog *catalog, enum mcp_catalog_state state)
@@ -186,27 +186,14 @@ void mcp_catalog_load_missing(struct mcp_call *call)
 	mcp_catalog_load(call->session, &call->editor, call->message.params);
 }
 
-static void keep_schema(struct mcp_catalog *catalog, struct tool *tool, struct str schema)
+static void keep_schema(struct mcp_catalog *catalog, struct kept_schema *kept, struct str schema,
+			bool is_wanted)
 {
-	if (str_equal(schema, schema_of(catalog, tool)))
+	if (str_equal(schema, text_of(catalog, *kept)))
 		return;
-	tool->schema_at = catalog->schemas.len;
-	tool->schema_len = 0;
-	if (str_contains(schema, STR(MCP_HEADER_KEYWORD)) &&
-	    buf_append_str(&catalog->schemas, schema) == 0)
-		tool->schema_len = schema.len;
-}
-
-/* These are optional, so they leave room for the schemas that headers need. */
-static void keep_output(struct mcp_catalog *catalog, struct tool *tool, struct str schema)
-{
-	if (str_equal(schema, output_of(catalog, tool)))
-		return;
-	tool->output_at = catalog->schemas.len;
-	tool->output_len = 0;
-	if (catalog->schemas.len + schema.len < OUTPUT_BYTES_MAX &&
-	    buf_append_str(&catalog->schemas, schema) == 0)
-		tool->output_len = schema.len;
+	*kept = (struct kept_schema){catalog->schemas.len};
+	if (is_wanted && buf_append_str(&catalog->schemas, schema) == 0)
+		kept->len = schema.len;
 }
 
 /* Flags are merged, so one client's list cannot remove another client's protection. */
@@ -220,12 +207,17 @@ void mcp_catalog_learn(struct mcp_session *session, struct editor *editor, struc
 		struct str name = span_text(editor, SPAN_AT(item.value, "name"));
 		uint64_t digest = (uint64_t)hash_to_int(name);
 		uint16_t *bucket = &catalog->buckets[digest % MCP_CATALOG_BUCKETS];
+		struct str input = SPAN_AT(item.value, "inputSchema");
+		struct str output = SPAN_AT(item.value, "outputSchema");
 		struct tool added = {.name = digest, .next = *bucket};
 		struct tool *known = find_tool(catalog, name), *tool = known ? known : &added;
 
 		tool->flags |= mcp_tool_flags(item.value);
-		keep_schema(catalog, tool, SPAN_AT(item.value, "inputSchema"));
-		keep_output(catalog, tool, SPAN_AT(item.value, "outputSchema"));
+		keep_schema(catalog, &tool->input, input,
+			    str_contains(input, STR(MCP_HEADER_KEYWORD)));
+		/* These are optional, so they leave room for the schemas that headers need. */
+		keep_schema(catalog, &tool->output, output,
+			    catalog->schemas.len + output.len < OUTPUT_BYTES_MAX);
 		if (!known && buf_append(&catalog->tools, &added, sizeof(added)) == 0)
 			*bucket = (uint16_t)(catalog->tools.len / sizeof(added));
 	}

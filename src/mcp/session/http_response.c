@@ -305,8 +305,10 @@ struct mcp_http *mcp_http_new(struct worker *worker, struct exchange *exchange)
 	};
 	struct mcp_http *http = arena_alloc(&exchange->mem, sizeof(*http));
 
-	if (!http)
+	if (!http) {
+		exchange_abort(exchange);
 		return NULL;
+	}
 	*http = (struct mcp_http){
 		.exchange = exchange,
 		.worker = worker,

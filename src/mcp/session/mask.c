@@ -50,17 +50,6 @@ static void mask(struct masking *masking, struct str secret)
 	masking->text = editor_take(masking->editor, &out);
 }
 
-static void mask_credential(struct masking *masking, const struct credential *credential)
-{
-	struct redactor known = {0};
-
-	echo_add_secrets(&known, credential);
-	for (size_t i = 0; i < known.count; i++)
-		mask(masking, buf_str(&known.secrets[i]));
-	masking->editor->has_failed |= known.has_failed;
-	redactor_fini(&known);
-}
-
 struct str mcp_mask_child(struct editor *editor, const struct mcp_session *session, struct str text,
 			  enum mcp_mask_scope scope)
 {
@@ -77,9 +66,13 @@ struct str mcp_mask(struct editor *editor, const struct generation *generation, 
 {
 	struct masking masking = {.editor = editor, .text = text, .scope = scope};
 	const struct settings *settings = generation->settings;
+	[[gnu::cleanup(redactor_fini)]] struct redactor known = {};
 
 	if (text.len && upstream < settings->upstream_count &&
 	    settings->upstreams[upstream].credential.secret.len)
-		mask_credential(&masking, &generation->hold->credentials[upstream]);
+		echo_add_secrets(&known, &generation->hold->credentials[upstream]);
+	for (size_t i = 0; i < known.count; i++)
+		mask(&masking, buf_str(&known.secrets[i]));
+	editor->has_failed |= known.has_failed;
 	return masking.text;
 }

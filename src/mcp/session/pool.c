@@ -2,6 +2,7 @@
  * The sessions that the gateway opens on demand. Each belongs to one account and one server.
  * Clients rarely end theirs, so idle ones expire, and give way when a limit is reached.
  */
+#include "auth/key.h"
 #include "gate/credential/secrets.h"
 #include "mcp/session/intercepted.h"
 #include "mcp/session/session.h"
@@ -20,19 +21,11 @@ enum {
 
 bool mcp_caller_copy(const struct caller *caller, struct arena *mem, struct caller *out)
 {
-	*out = *caller;
+	if (!key_caller_copy(mem, caller, out))
+		return false;
 	out->evidence.is_in_query = false; /* the endpoint's query is not part of any write */
 	out->evidence.query = out->evidence.legacy_account = out->credential_lines = STR("");
-	out->actions = arena_alloc(mem, (caller->action_count + 1) * sizeof(*out->actions));
-	if (!out->actions)
-		return false;
-	for (size_t i = 0; i < caller->action_count; i++) {
-		out->actions[i] = caller->actions[i];
-		if (!arena_keep(mem, &out->actions[i]))
-			return false;
-	}
-	return arena_keep(mem, &out->account) && arena_keep(mem, &out->agent) &&
-	       arena_keep(mem, &out->credential) && arena_keep(mem, &out->task);
+	return true;
 }
 
 static struct hash digest_of(const struct worker *worker, const struct settings_mcp_server *server)

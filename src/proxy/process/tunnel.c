@@ -3,23 +3,21 @@
 
 #include "base/curl_setup.h"
 #include "base/url.h"
+#include "core/text.h"
 #include "proxy/protocol.h"
-
-#include <sodium.h>
 
 enum { CONNECT_MS = 60000, URL_SIZE = HOST_TEXT_SIZE + 16 };
 
 static void write_credentials(const struct url *url, struct buf *out)
 {
 	char pair[EGRESS_PROXY_SIZE];
-	char encoded[sodium_base64_ENCODED_LEN(EGRESS_PROXY_SIZE, sodium_base64_VARIANT_ORIGINAL)];
 
-	snprintf(pair, sizeof(pair), "%s:%s", url->user.at ? url->user.at : "",
-		 url->password.at ? url->password.at : "");
-	sodium_bin2base64(encoded, sizeof(encoded), (const unsigned char *)pair, strlen(pair),
-			  sodium_base64_VARIANT_ORIGINAL);
-	if (url->user.at)
-		buf_printf(out, "Proxy-Authorization: Basic %s\r\n", encoded);
+	if (url->user.at) {
+		snprintf(pair, sizeof(pair), "%s:%.*s", url->user.at, STR_ARG(url->password));
+		buf_append_str(out, STR("Proxy-Authorization: Basic "));
+		text_append_base64(out, str_from(pair));
+		buf_append_str(out, STR("\r\n"));
+	}
 	buf_append_byte(out, '\0');
 }
 
