@@ -5,5 +5,4 @@ sources += files(
   'listener.c',
   'record.c',
   'remembered.c',
-  'settings.c',
-  'upgrade.c')
+  'settings.c')

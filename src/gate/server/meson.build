@@ -9,7 +9,6 @@ sources += files(
   'generation.c',
   'interception.c',
   'offers.c',
-  'place.c',
   'projects.c',
   'realms.c',
   'refused_reload.c',

@@ -5,7 +5,6 @@ sources += files(
   'input.c',
   'notice.c',
   'quote.c',
-  'refusal_text.c',
   'report.c',
   'result.c',
   'sender.c',

@@ -1,5 +1,4 @@
 sources += files(
-  'queries.c',
   'runs.c',
   'session.c',
   'upstreams.c')
