@@ -165,6 +165,20 @@ struct str text_pointer_escape(const char *byte)
 	return *byte == '~' ? STR("~0") : *byte == '/' ? STR("~1") : str_of(byte, 1);
 }
 
+size_t text_pointer_step(struct str name, char *out)
+{
+	size_t len = 0;
+
+	out[len++] = '/';
+	for (size_t i = 0; i < name.len; i++) {
+		struct str escape = text_pointer_escape(&name.at[i]);
+
+		memcpy(out + len, escape.at, escape.len);
+		len += escape.len;
+	}
+	return len;
+}
+
 bool text_pointer_enters(struct str pointer, struct str name, struct str *out_rest)
 {
 	size_t at = 1;

@@ -79,6 +79,9 @@ void text_close(struct buf *out, size_t opened);
 /* One byte of a name, as a JSON pointer spells it. */
 struct str text_pointer_escape(const char *byte);
 
+/* Writes a slash and the escaped name, at most 1 + 2 * name.len bytes. Returns their number. */
+size_t text_pointer_step(struct str name, char *out);
+
 /*
  * Is the first step of the JSON pointer `name`? Then *out_rest is the pointer from there on.
  */

@@ -91,9 +91,7 @@ static bool is_in_range(struct str entry, const struct host *host)
 
 static struct str without_wildcard(struct str entry)
 {
-	while (entry.len && (entry.at[0] == '*' || entry.at[0] == '.'))
-		entry = str_from_index(entry, 1);
-	return entry;
+	return str_from_index(entry, str_span(entry, "*."));
 }
 
 /* Where `suffix` starts in `name`; NULL unless the name ends in it. */

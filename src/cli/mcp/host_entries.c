@@ -99,7 +99,7 @@ bool host_entries_rewrite(const struct rewrite *rewrite, const char *path, struc
 		if (out_is_unknown)
 			*out_is_unknown = true;
 	}
-	host_settings_fini(&host);
+	arena_fini(&host.mem);
 	return r == 0 || r == REWRITE_NO_LIST;
 }
 

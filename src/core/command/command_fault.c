@@ -12,6 +12,7 @@
 
 #include "base/err.h"
 #include "base/terminal.h"
+#include "core/text.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -128,18 +129,6 @@ static struct str step_text(const struct spot *spot, char index[24])
 	return str_from(index);
 }
 
-static void write_step(struct str name, char *out)
-{
-	*out++ = '/';
-	for (size_t i = 0; i < name.len; i++) {
-		bool is_special = name.at[i] == '~' || name.at[i] == '/';
-
-		*out++ = is_special ? '~' : name.at[i];
-		if (is_special)
-			*out++ = name.at[i] == '~' ? '0' : '1';
-	}
-}
-
 static bool spell(const struct spot *spot, struct arena *mem, struct str *out_pointer)
 {
 	char index[24], *room;
@@ -156,7 +145,7 @@ static bool spell(const struct spot *spot, struct arena *mem, struct str *out_po
 		struct str step = step_text(at, index);
 
 		len -= 1 + escaped_length(step);
-		write_step(step, room + len);
+		text_pointer_step(step, room + len);
 	}
 	return true;
 }

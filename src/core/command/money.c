@@ -14,6 +14,7 @@
 
 #include "core/command/action.h"
 #include "core/name_words.h"
+#include <stdckdint.h>
 #include <stddef.h>
 
 enum { CODE_LENGTH = 3, SCALE_MAX = 4, POINT_MAX = 32 };
@@ -202,11 +203,8 @@ static bool read_plain(struct str text, struct plain *out_plain)
 static bool add_digits(struct str digits, int64_t *sum)
 {
 	for (size_t i = 0; i < digits.len; i++) {
-		int64_t digit = digits.at[i] - '0';
-
-		if (*sum > (INT64_MAX - digit) / 10)
+		if (ckd_mul(sum, *sum, 10) || ckd_add(sum, *sum, digits.at[i] - '0'))
 			return false;
-		*sum = *sum * 10 + digit;
 	}
 	return true;
 }

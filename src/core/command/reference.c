@@ -53,11 +53,9 @@ int reference_read(struct str text, struct arena *mem, struct str *out_reference
 /* The index of the last @, or the length when there is none. */
 static size_t last_at(struct str text)
 {
-	size_t at = text.len;
+	const char *at = text.len ? memrchr(text.at, '@', text.len) : NULL;
 
-	while (at > 0 && text.at[at - 1] != '@')
-		at--;
-	return at > 0 ? at - 1 : text.len;
+	return at ? (size_t)(at - text.at) : text.len;
 }
 
 static bool is_well_formed(struct str text)

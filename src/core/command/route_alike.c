@@ -55,11 +55,9 @@ static bool next_segment(struct str *rest, struct str *out_segment)
 /* Up to its last dot. */
 static struct str without_format(struct str text)
 {
-	for (size_t len = text.len; len > 0; len--) {
-		if (text.at[len - 1] == '.')
-			return str_of(text.at, len - 1);
-	}
-	return text;
+	const char *dot = text.len ? memrchr(text.at, '.', text.len) : NULL;
+
+	return dot ? str_of(text.at, (size_t)(dot - text.at)) : text;
 }
 
 /* Take one character off `text`, decoded and in lower case. */

@@ -103,16 +103,12 @@ static int relabel(struct fingerprint_request request, struct arena *mem, struct
 int fingerprint_digest(const struct fingerprint_request *request, size_t memory_max,
 		       struct hash *out_fingerprint)
 {
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = memory_max};
 	struct fingerprint_command reading = {0};
 	struct fingerprint_error unused;
-	struct arena mem;
-	int r;
 
-	arena_init(&mem, memory_max);
-	r = fingerprint_of(request, &mem, out_fingerprint, request->action ? &reading : NULL,
-			   &unused);
-	arena_fini(&mem);
-	return r;
+	return fingerprint_of(request, &mem, out_fingerprint, request->action ? &reading : NULL,
+			      &unused);
 }
 
 static void add_bytes(struct making *making, const void *bytes, size_t len)

@@ -316,9 +316,7 @@ static struct str take_name(struct str *source)
 {
 	struct str name = str_of(source->at, 0);
 
-	while (name.len < source->len &&
-	       (ascii_is_letter(name.at[name.len]) || name.at[name.len] == '_' ||
-		(name.at[name.len] >= '0' && name.at[name.len] <= '9')))
+	while (name.len < source->len && ascii_is_word(name.at[name.len], "_"))
 		name.len++;
 	*source = str_from_index(*source, name.len);
 	return name;

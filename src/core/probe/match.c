@@ -222,9 +222,7 @@ static bool may_have_advanced(const struct comparison *comparison, const struct 
 
 static struct str skip_separators(struct str name)
 {
-	while (name.len && (name.at[0] == '_' || name.at[0] == '-'))
-		name = str_from_index(name, 1);
-	return name;
+	return str_from_index(name, str_span(name, "_-"));
 }
 
 /* invoice_id, invoiceId and InvoiceID are one name. A leading underscore makes another. */

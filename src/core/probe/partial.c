@@ -38,15 +38,7 @@ static bool enter(struct walk *walk, struct str name)
 {
 	if (walk->len + 1 + 2 * name.len > POINTER_MAX)
 		return false;
-	walk->pointer[walk->len++] = '/';
-	for (size_t i = 0; i < name.len; i++) {
-		if (name.at[i] == '/' || name.at[i] == '~') {
-			walk->pointer[walk->len++] = '~';
-			walk->pointer[walk->len++] = name.at[i] == '/' ? '1' : '0';
-		} else {
-			walk->pointer[walk->len++] = name.at[i];
-		}
-	}
+	walk->len += text_pointer_step(name, walk->pointer + walk->len);
 	return true;
 }
 

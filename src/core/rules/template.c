@@ -135,7 +135,9 @@ int template_fill_from(struct str text, const struct action *action,
 		       const struct template_values *values, struct arena *mem,
 		       struct str *out_text)
 {
+	[[gnu::cleanup(buf_fini)]] struct buf out = {.max = TEMPLATE_FILLED_MAX};
 	struct filling filling = {
+		.out = &out,
 		.action = action,
 		.token = values->token,
 		.command = values->command,
@@ -144,19 +146,15 @@ int template_fill_from(struct str text, const struct action *action,
 		.mem = mem,
 	};
 	struct str filled;
-	struct buf out;
 	int r;
 
-	buf_init(&out, TEMPLATE_FILLED_MAX);
 	if (!buf_reserve(&out, TEMPLATE_FILLED_MAX)) /* from here on it is only ever too long */
 		return FAIL_MEMORY;
-	filling.out = &out;
 	filling.has_values = route_values(&action->route, values->path, filling.values);
 	buf_append_str(&out, route_base(&action->route, values->path));
 	r = fill(&filling, text);
 	if (r == 0)
 		r = out.is_spoiled ? TEMPLATE_ABSENT : text_keep(&out, mem, &filled);
-	buf_fini(&out);
 	if (r == 0 && !is_straight(filled, mem))
 		r = TEMPLATE_ABSENT;
 	if (r == 0)

@@ -250,7 +250,7 @@ int question_has_revoked(struct callers *callers, struct str answers, struct are
 	if (r != 0)
 		return r < 0 ? r : 1; /* nobody can say who agreed */
 	for (size_t i = 0; r == 0 && all->type == JSON_ARRAY && i < all->array.count; i++) {
-		const struct json_value *by = approval_part(all->array.items[i], "by");
+		const struct json_value *by = json_member(all->array.items[i], STR("by"));
 
 		if (by && by->type == JSON_STRING)
 			r = is_revoked(callers, by->string, mem);

@@ -133,12 +133,12 @@ static const char *fill(struct operator_search *search, const struct store_comma
 /* By the rules that a client's GET would meet. */
 static bool may_write(const struct policy *policy, struct str target, struct arena *mem)
 {
-	const struct http_request head = {
-		.method = STR("GET"),
-		.target = target,
-		.parts = {.path = str_before(target, '?'),
-			  .query = str_from_index(target, str_before(target, '?').len + 1),
-			  .has_query = str_before(target, '?').len < target.len}};
+	const struct str path = str_before(target, '?');
+	const struct http_request head = {.method = STR("GET"),
+					  .target = target,
+					  .parts = {.path = path,
+						    .query = str_from_index(target, path.len + 1),
+						    .has_query = path.len < target.len}};
 	const struct routed_request routed = {
 		.head = &head, .mem = mem, .upstream = policy->upstream, .is_by_host = true};
 	const struct settings_upstream *upstream = policy_upstream(policy);

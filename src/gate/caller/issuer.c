@@ -104,10 +104,7 @@ static void tell(struct issuer *issuer, struct jwks *take_set, bool is_stale)
 		issuer->set = take_set;
 	}
 	issuer->is_stale = is_stale;
-	while (!list_is_empty(&issuer->waiters)) {
-		struct issuer_waiter *waiter =
-			list_entry(issuer->waiters.next, struct issuer_waiter, link);
-
+	list_for_each_entry (struct issuer_waiter, waiter, &issuer->waiters, link) {
 		list_remove(&waiter->link);
 		issuer->waiter_count--;
 		waiter->post.run = run_waiter;

@@ -153,11 +153,8 @@ static struct grant_wait *wait_new(struct grant *grant, struct loop *loop, void 
 
 	if (!wait)
 		return NULL;
+	*wait = (struct grant_wait){.grant = grant, .loop = loop, .owner = owner, .ready = ready};
 	list_init(&wait->link);
-	wait->grant = grant;
-	wait->loop = loop;
-	wait->owner = owner;
-	wait->ready = ready;
 	return wait;
 }
 
@@ -201,9 +198,7 @@ static void tell_all(struct grant *grant, struct token *token, const char *why_n
 		grant->recent[grant->fetched % GRANT_RECENT] = token_hold(token);
 	}
 	grant->is_fetching = false;
-	while (!list_is_empty(&grant->waits)) {
-		struct grant_wait *wait = list_entry(grant->waits.next, struct grant_wait, link);
-
+	list_for_each_entry (struct grant_wait, wait, &grant->waits, link) {
 		list_remove(&wait->link);
 		wait->token = token_hold(token);
 		wait->why_not = why_not;
@@ -329,21 +324,15 @@ static bool call_data(struct call *call, struct str piece)
 /* What the answer is worth. NULL, and *out_why. */
 static struct token *read_answer(struct fetch *fetch, const char **out_why)
 {
+	/* Strings without escapes are in the answer, which is wiped. */
+	[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = ANSWER_MEMORY};
 	struct access_token read;
-	struct token *token = NULL;
-	struct arena mem;
-	int r;
 
-	arena_init(&mem, ANSWER_MEMORY);
-	*out_why = "the response is too large";
-	if (!fetch->answer.is_spoiled) {
-		*out_why = "out of memory";
-		r = access_token_read(buf_str(&fetch->answer), &mem, &read, out_why);
-		if (r == 0)
-			token = token_new(&read, fetch->secret_version, fetch->began_ms);
-	}
-	arena_fini(&mem); /* strings without escapes are in the answer, which is wiped */
-	return token;
+	*out_why = fetch->answer.is_spoiled ? "the response is too large" : "out of memory";
+	if (fetch->answer.is_spoiled ||
+	    access_token_read(buf_str(&fetch->answer), &mem, &read, out_why) != 0)
+		return NULL;
+	return token_new(&read, fetch->secret_version, fetch->began_ms);
 }
 
 static const char not_fetched[] =
@@ -379,10 +368,9 @@ static bool write_question(struct fetch *fetch)
 		.audience = credential->oauth2.audience,
 		.is_in_body = credential->oauth2.auth == SETTINGS_CLIENT_POST,
 	};
-	struct buf secret;
+	[[gnu::cleanup(buf_fini_wiped)]] struct buf secret = {.max = SECRET_VALUE_MAX};
 	int r;
 
-	buf_init(&secret, SECRET_VALUE_MAX);
 	(void)buf_reserve(&secret, SECRET_VALUE_MAX);
 	(void)buf_reserve(&fetch->lines, QUESTION_MAX);
 	(void)buf_reserve(&fetch->body, QUESTION_MAX);
@@ -396,9 +384,7 @@ static bool write_question(struct fetch *fetch)
 			       STR("Content-Type: application/x-www-form-urlencoded\r\n"
 				   "Accept: application/json\r\nUser-Agent: counterfoil\r\n"));
 	}
-	r = secret.is_spoiled ? FAIL_MEMORY : r;
-	buf_fini_wiped(&secret);
-	return r == 0 && !fetch->body.is_spoiled && !fetch->lines.is_spoiled;
+	return r == 0 && !secret.is_spoiled && !fetch->body.is_spoiled && !fetch->lines.is_spoiled;
 }
 
 static void fetch_start(struct fetch *fetch)

@@ -67,29 +67,23 @@ static struct secret *find(const struct secrets *secrets, struct str name)
 	return NULL;
 }
 
-static int make_room(struct secrets *secrets)
+static int find_or_add(struct secrets *secrets, struct str name, struct secret **out_row)
 {
-	size_t room = secrets->room ? 2 * secrets->room : 8;
-	struct secret *rows;
-
-	if (secrets->count < secrets->room)
+	*out_row = find(secrets, name);
+	if (*out_row)
 		return 0;
-	if (secrets->count >= SECRETS_MAX)
-		return SECRETS_FULL;
-	rows = realloc(secrets->rows, room * sizeof(*rows));
-	if (!rows)
-		return fail(FAIL_MEMORY);
-	secrets->rows = rows;
-	secrets->room = room;
-	return 0;
-}
+	if (secrets->count == secrets->room) {
+		size_t room = secrets->room ? 2 * secrets->room : 8;
+		struct secret *rows;
 
-static int add(struct secrets *secrets, struct str name, struct secret **out_row)
-{
-	int r = make_room(secrets);
-
-	if (r != 0)
-		return r;
+		if (secrets->count >= SECRETS_MAX)
+			return SECRETS_FULL;
+		rows = realloc(secrets->rows, room * sizeof(*rows));
+		if (!rows)
+			return fail(FAIL_MEMORY);
+		secrets->rows = rows;
+		secrets->room = room;
+	}
 	*out_row = &secrets->rows[secrets->count++];
 	**out_row = (struct secret){.name_len = name.len};
 	memcpy((*out_row)->name, name.at, name.len);
@@ -99,8 +93,8 @@ static int add(struct secrets *secrets, struct str name, struct secret **out_row
 static int put(struct secrets *secrets, struct str name, char *value, size_t len,
 	       int64_t updated_ms)
 {
-	struct secret *row = find(secrets, name);
-	int r = row ? 0 : add(secrets, name, &row);
+	struct secret *row;
+	int r = find_or_add(secrets, name, &row);
 
 	if (r != 0)
 		return r;
@@ -146,8 +140,7 @@ int secrets_hold(struct secrets *secrets, struct str name)
 
 	require(name.len <= SECRET_NAME_MAX);
 	pthread_mutex_lock(&secrets->lock);
-	row = find(secrets, name);
-	r = row ? 0 : add(secrets, name, &row);
+	r = find_or_add(secrets, name, &row);
 	if (r == 0)
 		row->holders++;
 	pthread_mutex_unlock(&secrets->lock);

@@ -118,13 +118,11 @@ static void append_client_text(struct chat *chat, struct str text, enum client_t
 
 static struct str text_in(const struct chat *chat, struct str json, const char *name)
 {
-	const struct json_value *value;
 	struct json_value *object;
 
 	if (!json.len || approval_kept(json, chat->message->mem, &object) != 0)
 		return STR("");
-	value = approval_part(object, name);
-	return value && value->type == JSON_STRING ? value->string : STR("");
+	return json_member_str(object, name);
 }
 
 static void append_request(struct chat *chat, struct str summary)

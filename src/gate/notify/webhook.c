@@ -81,7 +81,7 @@ static void write_approval(struct json_writer *json, const struct notify_message
 	if (approval_kept(approval->shown, message->mem, &shown) != 0)
 		shown = NULL;
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-		const struct json_value *value = approval_part(shown, names[i]);
+		const struct json_value *value = json_member(shown, str_from(names[i]));
 		struct str text;
 
 		json_name(json, names[i]);

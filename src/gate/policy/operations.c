@@ -89,17 +89,11 @@ bool operations_are_mentioned(struct str body)
 
 static int read_parts(const struct media_type *type, struct arena *mem, struct payload *payload)
 {
-	struct buf fields, files;
-	int r;
+	[[gnu::cleanup(buf_fini)]] struct buf fields = {.max = mem->ceiling}, files = fields;
+	int r = multipart_as_forms(payload->body, type, &fields, &files);
 
-	buf_init(&fields, mem->ceiling);
-	buf_init(&files, mem->ceiling);
-	r = multipart_as_forms(payload->body, type, &fields, &files);
-	if (r != 0) {
-		buf_fini(&fields);
-		buf_fini(&files);
+	if (r != 0)
 		return r < 0 ? FAIL_MEMORY : 0;
-	}
 	payload->body = text_take(&fields, mem);
 	payload->files = text_take(&files, mem);
 	payload->is_form = true;

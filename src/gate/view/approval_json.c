@@ -70,11 +70,6 @@ int approval_kept(struct str text, struct arena *mem, struct json_value **out_va
 	return json_read(text, &limits, mem, out_value, &unused);
 }
 
-const struct json_value *approval_part(const struct json_value *of, const char *name)
-{
-	return of ? json_member(of, str_from(name)) : NULL;
-}
-
 static bool replace_string(struct json_value *value, struct str text, struct arena *mem)
 {
 	if (!str_equal(text, value->string))
@@ -95,9 +90,8 @@ static struct str shown_target(struct str path, struct str target, struct arena 
 /* The stored text is what approvers agreed to, so only this copy is masked. False: no memory. */
 static bool mask_shown(struct str path, const struct json_value *shown, struct arena *mem)
 {
-	struct json_value *summary = (struct json_value *)approval_part(shown, "summary");
-	struct json_value *target =
-		(struct json_value *)approval_part(approval_part(shown, "sent"), "target");
+	struct json_value *summary = json_member(shown, STR("summary"));
+	struct json_value *target = json_member(json_member(shown, STR("sent")), STR("target"));
 	struct masked_path room;
 	[[gnu::cleanup(buf_fini)]] struct buf masked = {.max = (size_t)16 * APPROVAL_SUMMARY_MAX};
 
@@ -203,7 +197,7 @@ void approval_member_json(struct json_writer *json, const struct store_approval 
 	json_put_c_text(json, "state", approval_stand_name(approval->stand));
 	write_standing(json, approval);
 	json_put_time(json, "asked_at", approval->asked_ms);
-	member_value(json, "summary", approval_part(shown, "summary"), mem);
+	member_value(json, "summary", json_member(shown, STR("summary")), mem);
 	if (viewer != VIEWER_CALLER) {
 		json_put_text(json, "asked_by", approval->asked_by);
 		json_put_text(json, "asked_agent", approval->asked_agent);
@@ -329,7 +323,7 @@ static void write_amounts(struct json_writer *json, const struct telling *tellin
 			  const struct json_value *shown)
 {
 	const struct action *action = operation_action(telling->settings, telling->operation);
-	const struct json_value *command = approval_part(shown, "command");
+	const struct json_value *command = json_member(shown, STR("command"));
 
 	json_name(json, "amounts");
 	if (telling->viewer == VIEWER_AUDITOR) {
@@ -353,13 +347,14 @@ static void write_shown(struct json_writer *json, const struct telling *telling)
 					    "command"};
 
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
-		member_value(json, names[i], approval_part(telling->shown, names[i]), telling->mem);
+		member_value(json, names[i], json_member(telling->shown, str_from(names[i])),
+			     telling->mem);
 }
 
 /* A body that no fields are declared for, as far as it can be shown: it could hold anything. */
 static void write_preview(struct json_writer *json, const struct telling *telling)
 {
-	const struct json_value *command = approval_part(telling->shown, "command");
+	const struct json_value *command = json_member(telling->shown, STR("command"));
 	struct str body = telling->find ? store_found(telling->find)->request.body : STR("");
 	struct fingerprint_error unused;
 	[[gnu::cleanup(buf_fini)]] struct buf decoded = {.max = (size_t)2 * PREVIEW_MAX};
@@ -419,7 +414,7 @@ static void write_body(struct json_writer *json, struct telling *telling)
 	write_destination(json, telling);
 	write_shown(json, telling);
 	write_amounts(json, telling, telling->shown);
-	member_value(json, "sent", approval_part(telling->shown, "sent"), telling->mem);
+	member_value(json, "sent", json_member(telling->shown, STR("sent")), telling->mem);
 	write_preview(json, telling);
 	marker_member_json(json, telling->operation);
 	json_put_hex(json, "fingerprint", telling->operation->fingerprint.bytes, HASH_SIZE);
@@ -446,8 +441,8 @@ static bool have_same(const struct json_value *a, const struct json_value *b, st
 static bool is_related(const struct telling *telling, const struct json_value *then)
 {
 	const struct action *action = operation_action(telling->settings, telling->operation);
-	const struct json_value *was = approval_part(then, "command");
-	const struct json_value *is = approval_part(telling->shown, "command");
+	const struct json_value *was = json_member(then, STR("command"));
+	const struct json_value *is = json_member(telling->shown, STR("command"));
 	struct str path = json_str_at(then, STR("/sent/target"));
 
 	if (!telling->find->view.has_unique)
@@ -470,8 +465,8 @@ static bool is_related(const struct telling *telling, const struct json_value *t
 static void write_changes(struct json_writer *json, const char *name, const char *part,
 			  const struct telling *telling, const struct json_value *then)
 {
-	const struct json_value *from = approval_part(then, part);
-	const struct json_value *to = approval_part(telling->shown, part);
+	const struct json_value *from = json_member(then, str_from(part));
+	const struct json_value *to = json_member(telling->shown, str_from(part));
 
 	json_name(json, name);
 	if (from && to && from->type != JSON_NULL && to->type != JSON_NULL)
@@ -492,7 +487,7 @@ static void write_previous(struct json_writer *json, const struct telling *telli
 		json_open_object(json);
 		operation_id_json(json, "operation", &store_found(find)->previous);
 		json_put_time(json, "at", store_found(find)->previous_ms);
-		member_value(json, "command", approval_part(then, "command"), telling->mem);
+		member_value(json, "command", json_member(then, STR("command")), telling->mem);
 		write_amounts(json, telling, then);
 		json_put_boolean(json, "related", is_related(telling, then));
 		json_close_object(json);

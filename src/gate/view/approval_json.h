@@ -20,9 +20,6 @@ const char *approval_stand_name(enum approval_stand stand);
  */
 int approval_kept(struct str text, struct arena *mem, struct json_value **out_value);
 
-/* That member. NULL: it has none, or `of` is NULL. */
-const struct json_value *approval_part(const struct json_value *of, const char *name);
-
 /*
  * The member "approval" of an operation's JSON: how many have agreed of how many, until when, and
  * what it is about; not who may answer, nor, for its caller, who has. null where nobody is asked.

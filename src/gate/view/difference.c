@@ -1,5 +1,6 @@
 /* Differences between two JSON values (see difference.h). */
 #include "gate/view/difference.h"
+#include "core/text.h"
 
 struct walk {
 	struct json_writer *json;
@@ -39,21 +40,12 @@ static void tell(struct walk *walk, struct str path, const struct json_value *fr
 static struct str below(struct walk *walk, struct str path, struct str name)
 {
 	char *text = arena_alloc(walk->mem, path.len + 1 + 2 * name.len);
-	size_t len = path.len + 1;
 
 	if (!text)
 		return (struct str){0};
 	if (path.len)
 		memcpy(text, path.at, path.len);
-	text[path.len] = '/';
-	for (size_t i = 0; i < name.len; i++) {
-		char c = name.at[i];
-
-		text[len++] = c == '~' || c == '/' ? '~' : c;
-		if (c == '~' || c == '/')
-			text[len++] = c == '~' ? '0' : '1';
-	}
-	return str_of(text, len);
+	return str_of(text, path.len + text_pointer_step(name, text + path.len));
 }
 
 static void compare_member(struct walk *walk, struct str path, struct str name,

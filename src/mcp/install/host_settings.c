@@ -96,11 +96,6 @@ void host_settings_read(const char *path, struct host_settings *out)
 		add_other_projects(out, own);
 }
 
-void host_settings_fini(struct host_settings *settings)
-{
-	arena_fini(&settings->mem);
-}
-
 static bool lists(const struct document_node *table, const char *list, struct str name)
 {
 	const struct document_node *item = document_member(table, str_from(list));

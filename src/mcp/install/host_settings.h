@@ -15,9 +15,8 @@ struct host_settings {
 	struct arena mem;
 };
 
-/* Call host_settings_fini() afterwards. */
+/* Call arena_fini() on out->mem afterwards. */
 void host_settings_read(const char *path, struct host_settings *out);
-void host_settings_fini(struct host_settings *settings);
 
 bool host_settings_turn_off(const struct host_settings *settings,
 			    const struct rewrite_entry *entry);

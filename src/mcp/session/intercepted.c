@@ -62,7 +62,8 @@ struct mcp_client *mcp_intercepted_client(struct mcp_session *session, int64_t s
 	return NULL;
 }
 
-bool mcp_intercepted_knew(struct mcp_session *session, int64_t scope, int64_t at_ms)
+/* A credential that appears only after a call may be the refreshed token of the same client. */
+static bool mcp_intercepted_knew(struct mcp_session *session, int64_t scope, int64_t at_ms)
 {
 	const struct mcp_client *client = mcp_intercepted_client(session, scope);
 

@@ -59,8 +59,6 @@ struct mcp_session *mcp_intercepted_open(struct mcp_hub *hub, struct exchange *e
 					 const struct caller *caller);
 /* NULL if the session does not know this credential. */
 struct mcp_client *mcp_intercepted_client(struct mcp_session *session, int64_t scope);
-/* A credential that appears only after a call may be the refreshed token of the same client. */
-bool mcp_intercepted_knew(struct mcp_session *session, int64_t scope, int64_t at_ms);
 /* For each handshake, and every message to a declared server. */
 void mcp_intercepted_note_client(const struct mcp_call *request);
 /* Each of these returns true if the server must not get the client's request now. */

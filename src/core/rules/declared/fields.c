@@ -286,19 +286,6 @@ static bool can_enter(const struct walk *walk, const struct json_value *value, s
 	return value->object.count || !len;
 }
 
-static size_t enter_member(struct walk *walk, size_t len, struct str name)
-{
-	walk->name[len++] = '/';
-	for (size_t i = 0; i < name.len; i++) {
-		bool is_escaped = name.at[i] == '~' || name.at[i] == '/';
-
-		walk->name[len++] = (char)(is_escaped ? '~' : name.at[i]);
-		if (is_escaped)
-			walk->name[len++] = name.at[i] == '~' ? '0' : '1';
-	}
-	return len;
-}
-
 static bool is_outside_envelope(const struct walk *walk, struct str name)
 {
 	return name_is_among(name, walk->source->payload->is_rpc ? "id params"
@@ -331,7 +318,8 @@ static void walk_value(struct walk *walk, const struct json_value *value, size_t
 			if (len || walk->place != FIELD_IN_ENVELOPE ||
 			    !is_outside_envelope(walk, member->name))
 				walk_value(walk, member->value,
-					   enter_member(walk, len, member->name), shape);
+					   len + text_pointer_step(member->name, walk->name + len),
+					   shape);
 		}
 	}
 }
