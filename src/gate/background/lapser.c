@@ -6,6 +6,7 @@
  * the wall clock may step. Whoever waits for the end of one is called.
  */
 #include "gate/background/background_internal.h"
+#include <sys/param.h>
 
 enum { LAPSER_MEMORY = 1024 * 1024 };
 
@@ -56,11 +57,8 @@ static void wait_for_next(struct lapser *lapser, int64_t due_ms)
 {
 	int64_t ms = due_ms - background_wall_ms(lapser->background);
 
-	if (!due_ms)
-		return;
-	if (ms < BACKGROUND_SOON_MS)
-		ms = BACKGROUND_SOON_MS;
-	look_in(lapser, ms < BACKGROUND_LOOK_MS ? ms : BACKGROUND_LOOK_MS);
+	if (due_ms)
+		look_in(lapser, MIN(MAX(ms, BACKGROUND_SOON_MS), BACKGROUND_LOOK_MS));
 }
 
 static void lapsed(struct store_command *command)

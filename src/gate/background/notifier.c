@@ -16,6 +16,7 @@
 #include "gate/upstream/forward.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 enum {
 	NOTIFIER_MEMORY = 4 * 1024 * 1024,
@@ -545,9 +546,7 @@ static void wait_for_next(struct notifier *notifier, int64_t due_ms)
 
 	if (notifier->has_failed)
 		ms = BACKGROUND_FAILED_MS;
-	if (ms < BACKGROUND_SOON_MS)
-		ms = BACKGROUND_SOON_MS;
-	look_in(notifier, ms < longest_ms ? ms : longest_ms);
+	look_in(notifier, MIN(MAX(ms, BACKGROUND_SOON_MS), longest_ms));
 }
 
 static void looked(struct store_command *command)

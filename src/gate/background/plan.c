@@ -67,9 +67,7 @@ static int64_t longest_pause_ms(const struct rhythm *rhythm, const struct next_f
 	/* A declared write notices the end of an outage after a tenth of its length. */
 	if (policy_is_declared_write(&facts->policy) && longest_ms > PLAN_POLL_MAX_MS)
 		longest_ms = MAX(longest_ms / 10, PLAN_POLL_MAX_MS);
-	if (longest_ms > PLAN_PAUSE_MAX_MS)
-		longest_ms = PLAN_PAUSE_MAX_MS;
-	return longest_ms > rhythm->every_ms ? longest_ms : rhythm->every_ms;
+	return MAX(MIN(longest_ms, PLAN_PAUSE_MAX_MS), rhythm->every_ms);
 }
 
 int64_t plan_next_ms(const struct next_facts *facts, uint32_t random)

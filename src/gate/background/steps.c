@@ -5,6 +5,8 @@
 
 #include <fcntl.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 /* The two oldest become one, as large as both and as late as the later. */
@@ -13,10 +15,8 @@ static void make_room(struct steps *steps)
 	if (steps->count < STEPS_MAX)
 		return;
 	steps->list[1].by_ms += steps->list[0].by_ms;
-	if (steps->list[1].before_ms < steps->list[0].before_ms)
-		steps->list[1].before_ms = steps->list[0].before_ms;
-	for (size_t i = 1; i < STEPS_MAX; i++)
-		steps->list[i - 1] = steps->list[i];
+	steps->list[1].before_ms = MAX(steps->list[1].before_ms, steps->list[0].before_ms);
+	memmove(steps->list, steps->list + 1, (STEPS_MAX - 1) * sizeof(*steps->list));
 	steps->count--;
 }
 
@@ -36,13 +36,10 @@ static void make_room_for_course(struct steps *steps)
 {
 	if (steps->course_count < STEPS_MAX)
 		return;
-	if (steps->courses[1].to_ms < steps->courses[0].to_ms)
-		steps->courses[1].to_ms = steps->courses[0].to_ms;
-	if (steps->courses[1].ahead_ms < steps->courses[0].ahead_ms)
-		steps->courses[1].ahead_ms = steps->courses[0].ahead_ms;
+	steps->courses[1].to_ms = MAX(steps->courses[1].to_ms, steps->courses[0].to_ms);
+	steps->courses[1].ahead_ms = MAX(steps->courses[1].ahead_ms, steps->courses[0].ahead_ms);
 	steps->courses[1].from_ms = INT64_MIN; /* as that of the first */
-	for (size_t i = 1; i < STEPS_MAX; i++)
-		steps->courses[i - 1] = steps->courses[i];
+	memmove(steps->courses, steps->courses + 1, (STEPS_MAX - 1) * sizeof(*steps->courses));
 	steps->course_count--;
 }
 

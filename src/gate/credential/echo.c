@@ -74,23 +74,19 @@ static void add_forms(struct redactor *redactor, const struct credential *creden
 
 void echo_add_secrets(struct redactor *redactor, const struct credential *credential)
 {
+	[[gnu::cleanup(buf_fini_wiped)]] struct buf secret = {.max = SECRET_VALUE_MAX};
+	[[gnu::cleanup(buf_fini_wiped)]] struct buf previous = {.max = SECRET_VALUE_MAX};
+	struct str name = credential->upstream->credential.secret;
 	struct token *tokens[GRANT_RECENT] = {0};
-	struct buf secret, previous;
 	uint64_t version;
 
-	buf_init(&secret, SECRET_VALUE_MAX);
-	secrets_read(credential->secrets, credential->upstream->credential.secret, &secret,
-		     &version);
+	secrets_read(credential->secrets, name, &secret, &version);
 	if (secret.len)
 		add_forms(redactor, credential, buf_str(&secret));
-	buf_init(&previous, SECRET_VALUE_MAX);
-	secrets_read_previous(credential->secrets, credential->upstream->credential.secret,
-			      &previous);
+	secrets_read_previous(credential->secrets, name, &previous);
 	if (previous.len)
 		add_forms(redactor, credential, buf_str(&previous));
 	redactor->has_failed |= secret.is_spoiled || previous.is_spoiled;
-	buf_fini_wiped(&previous);
-	buf_fini_wiped(&secret);
 	if (credential->grant)
 		grant_recent(credential->grant, tokens);
 	for (size_t i = 0; i < GRANT_RECENT; i++) {

@@ -133,17 +133,10 @@ static void read_answer(struct forward *forward)
 	(void)forward_decode(headers, buf_str(&forward->answer_body), max, &decoded, &body);
 	arena_init(&mem, READING_FIXED_MEMORY + READING_FACTOR * body.len);
 	response_read(action, http_line_value(headers, STR("Content-Type")), body, &mem, &read);
+	forward->facts = read;
 	forward->facts.reference = arena_str(forward->mem, read.reference);
 	forward->facts.resource = arena_str(forward->mem, read.resource);
 	forward->facts.budget_id = arena_str(forward->mem, read.budget_id);
-	forward->facts.has_failed = read.has_failed;
-	forward->facts.names_failure = read.names_failure;
-	forward->facts.is_unclear = read.is_unclear;
-	forward->facts.is_unknown = read.is_unknown;
-	forward->facts.exists = read.exists;
-	forward->facts.confirms = read.confirms;
-	forward->facts.has_job_field = read.has_job_field;
-	forward->facts.job = read.job;
 	forward->facts.job_state = arena_str(forward->mem, read.job_state);
 	arena_fini(&mem);
 	arena_fini(&decoded);

@@ -6,6 +6,7 @@
  * bounds the write.
  */
 #include "mcp/session/intercepted.h"
+#include <sys/param.h>
 
 enum { RENEWALS_PER_WAIT = 4, RENEWAL_MS_MIN = 10, RENEWAL_MS_MAX = 1000 };
 
@@ -75,9 +76,7 @@ void mcp_waiters_hold(struct loop_timer *question)
 		if (mcp_call_awaits(call, rpc))
 			restart_wait(call);
 	}
-	if (pause_ms > RENEWAL_MS_MAX)
-		pause_ms = RENEWAL_MS_MAX;
 	if (session->open_ids.len)
 		loop_timer_start(session->loop, question,
-				 pause_ms > RENEWAL_MS_MIN ? pause_ms : RENEWAL_MS_MIN);
+				 MAX(MIN(pause_ms, RENEWAL_MS_MAX), RENEWAL_MS_MIN));
 }

@@ -172,15 +172,6 @@ static void look_up_unknown(struct run_session *session)
 	}
 }
 
-/* The run may ask again as soon as the socket closes. */
-static void end_review(struct run_session *session)
-{
-	int fd = session->review_fd;
-
-	session->has_review = false;
-	close(fd);
-}
-
 /* A job's writes are not stored under the run, so then all writes since its start count. */
 static void list_writes(struct run_session *session, struct operation_id before)
 {
@@ -235,8 +226,12 @@ static void continue_review(struct run_session *session)
 
 	while (session->is_reviewing && !session->lookups) {
 		if (session->is_recounting) {
+			int fd = session->review_fd;
+
 			session->is_reviewing = session->is_recounting = false;
-			end_review(session);
+			/* The run may ask again as soon as the socket closes. */
+			session->has_review = false;
+			close(fd);
 		} else if (run_report_next_unknown(&shared->report, &session->lookup_position,
 						   &id)) {
 			look_up(session, &id);
