@@ -12,17 +12,12 @@ enum { ID_DIGITS_MIN = 4 }; /* among other characters; fewer may be a version or
 
 static bool hints_at_sign_in(struct str path, struct str query)
 {
-	static const char *const words[] = {
-		"login",  "log-in", "log_in",	 "logon",    "signin", "sign-in", "sign_in",
-		"/auth/", "/oauth", "authent",	 "authoriz", "/sso",   "/saml",	  "/oidc",
-		"/mfa",	  "/2fa",   "challenge", "error",    "denied", "expired",
-	};
+	static const char words[] = "login|log-in|log_in|logon|signin|sign-in|sign_in|/auth/|"
+				    "/oauth|authent|authoriz|/sso|/saml|/oidc|/mfa|/2fa|challenge|"
+				    "error|denied|expired";
 
-	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
-		if (text_contains_nocase(path, str_from(words[i])) ||
-		    text_contains_nocase(query, str_from(words[i])))
-			return true;
-	}
+	if (text_contains_any(path, words) || text_contains_any(query, words))
+		return true;
 	/* An address to return to. */
 	return str_find(query, '/') < query.len || text_contains_nocase(query, STR("%2f"));
 }

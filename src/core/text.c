@@ -217,6 +217,36 @@ bool text_contains_nocase(struct str text, struct str part)
 	return false;
 }
 
+static bool fits_any(struct str text, const char *choices, bool (*fits)(struct str, struct str))
+{
+	struct str rest = str_from(choices), choice;
+
+	while (str_split(&rest, '|', &choice)) {
+		if (fits(text, choice))
+			return true;
+	}
+	return false;
+}
+
+bool text_contains_any(struct str text, const char *choices)
+{
+	return fits_any(text, choices, text_contains_nocase);
+}
+
+bool text_equals_any(struct str text, const char *choices)
+{
+	return fits_any(text, choices, str_equal_nocase);
+}
+
+size_t text_span_until(struct str text, struct str bytes)
+{
+	size_t len = 0;
+
+	while (len < text.len && !memchr(bytes.at, text.at[len], bytes.len))
+		len++;
+	return len;
+}
+
 struct str text_header_value(struct str lines, struct str name)
 {
 	struct str line;

@@ -57,6 +57,13 @@ bool text_is_ascii(struct str text);
 /* Does `part` occur in `text`, ignoring ASCII case? Meant for a short `part`. */
 bool text_contains_nocase(struct str text, struct str part);
 
+/* Does it contain, or equal, one of the `choices` that | separates? ASCII case is ignored. */
+bool text_contains_any(struct str text, const char *choices);
+bool text_equals_any(struct str text, const char *choices);
+
+/* Like strcspn(): the length of the prefix that has none of `bytes`. */
+size_t text_span_until(struct str text, struct str bytes);
+
 /* Equal apart from ASCII case and the bytes in `skipped`. */
 bool text_equal_without(struct str a, struct str b, const char *skipped);
 

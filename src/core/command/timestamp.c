@@ -82,13 +82,12 @@ static bool take(struct str *rest, char wanted)
 
 static bool take_fraction(struct str *rest, struct str *out_fraction)
 {
-	size_t len = 0;
+	size_t len;
 
 	*out_fraction = str_of(NULL, 0);
 	if (!take(rest, '.') && !take(rest, ','))
 		return true;
-	while (len < rest->len && ascii_is_digit(rest->at[len]))
-		len++;
+	len = str_span(*rest, "0123456789");
 	*out_fraction = str_of(rest->at, len);
 	*rest = str_from_index(*rest, len);
 	while (len > FRACTION_MAX && out_fraction->at[len - 1] == '0')

@@ -60,15 +60,9 @@ static bool is_ignored(const struct walk *walk)
 
 static bool warns_of_gaps(struct str text)
 {
-	static const char *const phrases[] = {"partial", "incomplete", "truncat",     "timed out",
-					      "timeout", "more",       "next",	      "cursor",
-					      "error",	 "fail",       "unavailable", "try again"};
-
-	for (size_t i = 0; i < sizeof(phrases) / sizeof(phrases[0]); i++) {
-		if (text_contains_nocase(text, str_from(phrases[i])))
-			return true;
-	}
-	return false;
+	return text_contains_any(text,
+				 "partial|incomplete|truncat|timed out|timeout|more|next|cursor|"
+				 "error|fail|unavailable|try again");
 }
 
 /* In MCP, the text of a result presents its structured content and adds nothing to it. */

@@ -30,17 +30,12 @@ bool signed_by_field(struct str name)
 /* Some APIs take a JWT for each request, with a hash of its body or query among the claims. */
 static bool is_request_jwt(struct str token, struct arena *mem)
 {
-	static const char *const claims[] = {"body", "payload", "digest", "query", "\"qsh\""};
 	struct str payload = str_from_index(token, str_find(token, '.') + 1);
 
 	if (!str_starts_with(token, STR("ey")))
 		return false;
 	payload = base64_decode(str_before(payload, '.'), BASE64_URL, mem);
-	for (size_t i = 0; i < sizeof(claims) / sizeof(claims[0]); i++) {
-		if (text_contains_nocase(payload, str_from(claims[i])))
-			return true;
-	}
-	return false;
+	return text_contains_any(payload, "body|payload|digest|query|\"qsh\"");
 }
 
 static bool is_signing_credential(struct str value, struct arena *mem)

@@ -59,15 +59,6 @@ bool mask_has_secret_fields(const struct action *action)
 	return action && declares_secret(action->fields, action->field_count, NULL);
 }
 
-static size_t span_until(struct str text, const char *bytes)
-{
-	size_t n = 0;
-
-	while (n < text.len && !(text.at[n] && strchr(bytes, text.at[n])))
-		n++;
-	return n;
-}
-
 static bool is_declared_secret(const struct action *action, struct str name)
 {
 	if (!mask_has_secret_fields(action))
@@ -75,7 +66,7 @@ static bool is_declared_secret(const struct action *action, struct str name)
 	if (declares_secret(action->fields, action->field_count, &name))
 		return true;
 	while (name.len) {
-		struct str part = str_of(name.at, span_until(name, "[]."));
+		struct str part = str_of(name.at, text_span_until(name, STR("[].")));
 
 		if (part.len && declares_secret(action->fields, action->field_count, &part))
 			return true;
@@ -120,7 +111,8 @@ bool mask_has_secret_label(const struct action *action, const struct json_value 
 /* --no-password and --password-stdin take no value. */
 static bool may_precede_value(struct str option)
 {
-	return str_starts_with(option, STR("-")) && span_until(option, "= ") == option.len &&
+	return str_starts_with(option, STR("-")) &&
+	       text_span_until(option, STR("= ")) == option.len &&
 	       !str_starts_with(option, STR("--no-")) && !str_ends_with(option, STR("-stdin"));
 }
 
@@ -245,7 +237,7 @@ static bool take_userinfo(struct scan *scan)
 	if (!str_starts_with(scan->rest, STR("://")))
 		return false;
 	keep(scan, strlen("://"));
-	at = span_until(scan->rest, "/ \t\r\n\"");
+	at = text_span_until(scan->rest, STR("/ \t\r\n\""));
 	while (at && scan->rest.at[at - 1] != '@')
 		at--;
 	hide(scan, at ? at - 1 : 0);
@@ -261,7 +253,7 @@ static bool take_element(struct scan *scan)
 
 	if (scan->rest.at[0] != '<')
 		return false;
-	name = str_of(tag.at, span_until(str_cut(tag, NAME_MAX_BYTES), " \t\r\n/<>"));
+	name = str_of(tag.at, text_span_until(str_cut(tag, NAME_MAX_BYTES), STR(" \t\r\n/<>")));
 	if (!name.len || name.len == tag.len || !mask_hides_field(scan->action, name))
 		return false;
 	keep(scan, 1 + name.len);
@@ -293,7 +285,7 @@ static void hide_value(struct scan *scan)
 		keep(scan, 1);
 		hide(scan, end - 1);
 	} else {
-		hide(scan, span_until(value, "\r\n"));
+		hide(scan, text_span_until(value, STR("\r\n")));
 	}
 }
 
@@ -323,7 +315,7 @@ static bool take_argument(struct scan *scan, struct str word)
 	    !(is_option ? mask_hides_field(scan->action, word) && !token_shape_matches(word)
 			: name_is_among(word, "bearer basic")))
 		return false;
-	value.len = span_until(value, " \t\r\n");
+	value.len = text_span_until(value, STR(" \t\r\n"));
 	/* "Basic plan" is prose, and Basic credentials are base64. */
 	if (str_equal_nocase(word, STR("basic")) &&
 	    (value.len % 4 || str_span(value, "abcdefghijklmnopqrstuvwxyz") + 1 >= value.len))
@@ -555,7 +547,7 @@ struct str mask_route_in_url(const struct action *action, struct str target, str
 		return url;
 	buf_init(&out, INT32_MAX);
 	while (url.len) {
-		struct str part = str_of(url.at, span_until(url, "/?&=#"));
+		struct str part = str_of(url.at, text_span_until(url, STR("/?&=#")));
 		bool is_hidden = str_has_part(path, '/', part) && !str_has_part(shown, '/', part);
 
 		buf_append_str(&out, is_hidden ? STR(PATH_MASK) : part);

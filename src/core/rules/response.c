@@ -171,20 +171,15 @@ static bool is_zero(const struct json_value *value)
  */
 static bool zero_means_success(struct str pointer)
 {
-	static const char *const envelopes[] = {
-		"base_resp",	  "baseresp", "baseresponse", "body",	  "data",
-		"head",		  "header",   "meta",	      "metadata", "response",
-		"responseheader", "result",   "results",      "status",
-	};
+	static const char envelopes[] =
+		"base_resp|baseresp|baseresponse|body|data|head|header|meta|"
+		"metadata|response|responseheader|result|results|status";
 	struct str rest = str_from_index(pointer, 1), name;
 
 	while (str_find(rest, '/') < rest.len && str_split(&rest, '/', &name)) {
 		uint64_t index;
-		bool is_known = str_to_u64(name, UINT32_MAX, &index);
 
-		for (size_t i = 0; i < sizeof(envelopes) / sizeof(envelopes[0]); i++)
-			is_known |= str_equal_nocase(name, str_from(envelopes[i]));
-		if (!is_known)
+		if (!str_to_u64(name, UINT32_MAX, &index) && !text_equals_any(name, envelopes))
 			return false;
 	}
 	return true;

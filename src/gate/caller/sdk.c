@@ -150,8 +150,7 @@ static uint8_t names_an_sdk(struct str agent)
 	unsigned traits = 0, product = 0; /* of the current part, and of the last named product */
 	bool is_comment = false;
 
-	if (text_contains_nocase(agent, STR("client library")) ||
-	    text_contains_nocase(agent, STR("client-library")))
+	if (text_contains_any(agent, "client library|client-library"))
 		return true;
 	while (agent.len) {
 		struct str word = str_of(agent.at, 0);

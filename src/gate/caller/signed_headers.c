@@ -1,14 +1,13 @@
 /* Finds a header's name in the lists of signed headers (see signed_headers.h). */
 #include "gate/caller/signed_headers.h"
+#include "core/text.h"
 
 /* Schemes separate the names differently, and a URL escapes the separator. */
 static bool lists(struct str list, struct str name)
 {
 	while (list.len) {
-		size_t len = 0;
+		size_t len = text_span_until(list, STR(" \"();&%\0"));
 
-		while (len < list.len && !strchr(" \"();&%", list.at[len]))
-			len++;
 		if (len && str_equal_nocase(str_of(list.at, len), name))
 			return true;
 		list = str_from_index(list, len);

@@ -44,26 +44,13 @@ void trailers_restore(struct str lines, struct buf *out)
 	}
 }
 
-static bool means_none(struct str value)
-{
-	static const char *const words[] = {"",	    "0",  "false", "no", "none",
-					    "null", "ok", "[]",	   "{}"};
-
-	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
-		if (str_equal_nocase(value, str_from(words[i])))
-			return true;
-	}
-	return false;
-}
-
 bool trailers_report_error(struct str trailers)
 {
 	struct http_field field;
 
 	while (http_next_line(&trailers, &field)) {
-		if ((text_contains_nocase(field.name, STR("error")) ||
-		     text_contains_nocase(field.name, STR("exception"))) &&
-		    !means_none(field.value))
+		if (text_contains_any(field.name, "error|exception") && field.value.len &&
+		    !text_equals_any(field.value, "0|false|no|none|null|ok|[]|{}"))
 			return true;
 	}
 	return false;

@@ -121,9 +121,7 @@ static bool mentions_override(struct str body)
 static bool may_escape_name(struct str text)
 {
 	text = str_from_index(text, str_find(text, '\\'));
-	return text_contains_nocase(text, STR("\\u005f")) ||
-	       text_contains_nocase(text, STR("\\u006")) ||
-	       text_contains_nocase(text, STR("\\u0074"));
+	return text_contains_any(text, "\\u005f|\\u006|\\u0074");
 }
 
 /* Frameworks honour _method in forms, multipart and JSON, and read an untyped body as a form. */
@@ -222,14 +220,9 @@ bool reads_may_override(const struct settings *settings, const struct routed_req
 /* Other URL parameters, such as an API key, do not affect which document runs. */
 static bool may_select_document(struct str name)
 {
-	static const char *const words[] = {"query", "mutation", "operation", "extension",
-					    "doc",   "hash",	 "persist",   "_json"};
-
-	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
-		if (text_contains_nocase(name, str_from(words[i])))
-			return true;
-	}
-	return form_name_aliases(name, STR("id"));
+	return text_contains_any(name,
+				 "query|mutation|operation|extension|doc|hash|persist|_json") ||
+	       form_name_aliases(name, STR("id"));
 }
 
 /* False if the parameters are ambiguous. */

@@ -18,37 +18,14 @@ enum { ASK_LINES_MAX = 256 * 1024 };
 /* Of the write's body, of its conditions, of how it was to be done. */
 static bool is_of_the_write(struct str name)
 {
-	static const char *const names[] = {
-		"Digest",
-		"Repr-Digest",
-		"Want-Digest",
-		"Range",
-		"Prefer",
-		"Expect",
-		"Trailer",
-		"Transfer-Encoding",
-		"Idempotency-Key",
-		"X-Idempotency-Key",
-		"Accept-Encoding",
-		"Cache-Control",
-		"Pragma",
-		"Content-Type",
-		"Content-Length",
-		"Content-Encoding",
-		"Content-Language",
-		"Content-Location",
-		"Content-Range",
-		"Content-Disposition",
-		"Content-Transfer-Encoding",
-		"Content-MD5",
-		"Content-Digest",
-	};
+	static const char names[] = "Digest|Repr-Digest|Want-Digest|Range|Prefer|Expect|Trailer|"
+				    "Transfer-Encoding|Idempotency-Key|X-Idempotency-Key|"
+				    "Accept-Encoding|Cache-Control|Pragma|Content-Type|"
+				    "Content-Length|Content-Encoding|Content-Language|"
+				    "Content-Location|Content-Range|Content-Disposition|"
+				    "Content-Transfer-Encoding|Content-MD5|Content-Digest";
 
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-		if (str_equal_nocase(name, str_from(names[i])))
-			return true;
-	}
-	return str_starts_with_nocase(name, STR("Content-SHA")) ||
+	return text_equals_any(name, names) || str_starts_with_nocase(name, STR("Content-SHA")) ||
 	       str_starts_with_nocase(name, STR("If-"));
 }
 

@@ -228,14 +228,9 @@ static bool find_markers(const struct unmarking_request *request, struct hidden_
 /* Not a raw file, an RPC with length prefixes, or a manifest that is named by its digest. */
 static bool is_json_type(struct str type)
 {
-	static const char *const others[] = {".raw", "/grpc", "/connect+", ".oci.", ".docker."};
-
-	type.len = str_find(type, ';');
-	for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
-		if (text_contains_nocase(type, str_from(others[i])))
-			return false;
-	}
-	return text_contains_nocase(type, STR("json"));
+	type = str_before(type, ';');
+	return !text_contains_any(type, ".raw|/grpc|/connect+|.oci.|.docker.") &&
+	       text_contains_nocase(type, STR("json"));
 }
 
 static struct str coding_of(struct str lines)

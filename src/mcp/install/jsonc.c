@@ -3,6 +3,7 @@
  * and decodes each scalar. A name may occur twice, as hosts allow.
  */
 #include "base/err.h"
+#include "core/text.h"
 #include "mcp/install/document.h"
 #include "json/scan.h"
 
@@ -35,11 +36,7 @@ static int skip_space(struct document *document)
 /* A number or literal, which a comment may follow directly. */
 static struct str first_word(struct str rest)
 {
-	size_t len = 0;
-
-	while (len < rest.len && !strchr(" \t\r\n,]}/[{", rest.at[len]))
-		len++;
-	return str_of(rest.at, len);
+	return str_of(rest.at, text_span_until(rest, STR(" \t\r\n,]}/[{\0")));
 }
 
 static int read_scalar(struct document *document, struct str *out_text)

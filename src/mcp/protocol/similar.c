@@ -17,8 +17,7 @@ static bool is_container(struct str value)
 
 static bool is_timeout(struct str name)
 {
-	return text_contains_nocase(name, STR("timeout")) ||
-	       text_contains_nocase(name, STR("time_out"));
+	return text_contains_any(name, "timeout|time_out");
 }
 
 /* The words of a command line are the one common list of scalars that nobody reorders. */

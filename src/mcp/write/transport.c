@@ -35,9 +35,7 @@ static bool rejects_result(struct str error)
 {
 	struct str message = str_cut(SPAN_AT(error, "message"), ERROR_SCAN_MAX);
 
-	return text_contains_nocase(message, STR("tools/call result")) ||
-	       text_contains_nocase(message, STR("output validation")) ||
-	       text_contains_nocase(message, STR("structured content"));
+	return text_contains_any(message, "tools/call result|output validation|structured content");
 }
 
 static int error_status(struct editor *editor, struct str error)

@@ -6,6 +6,7 @@
  */
 #include "proxy/process/request.h"
 
+#include "core/text.h"
 #include "http/proxied_method.h"
 
 static const struct http_limits limits = {PROXY_HEAD_MAX - 1, PROXY_HEAD_MAX / 2, 0};
@@ -19,15 +20,14 @@ static int refuse(struct http_refusal *out, const char *detail)
 static int read_url(struct proxy_request *request, struct http_refusal *refusal)
 {
 	struct str rest;
-	size_t end = 0;
+	size_t end;
 
 	request->is_https = str_starts_with_nocase(request->url, STR("https://"));
 	if (!request->is_https && !str_starts_with_nocase(request->url, STR("http://")))
 		return refuse(refusal, "This is a proxy: send CONNECT, or a request with a full "
 				       "http:// or https:// URL.");
 	rest = str_from_index(request->url, strlen("http://") + request->is_https);
-	while (end < rest.len && rest.at[end] != '/' && rest.at[end] != '?')
-		end++;
+	end = text_span_until(rest, STR("/?"));
 	if (!host_read(str_of(rest.at, end), &request->host))
 		return refuse(refusal, "The host in the URL is invalid.");
 	if (!request->host.port)
