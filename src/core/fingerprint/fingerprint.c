@@ -80,11 +80,9 @@ int fingerprint_of(const struct fingerprint_request *request, struct arena *mem,
 /* Replaces the fingerprint if the body has linked parts, and then has a canonical form. */
 static int relabel(struct fingerprint_request request, struct arena *mem, struct hash *fingerprint)
 {
-	struct buf type, body;
+	[[gnu::cleanup(buf_fini)]] struct buf type = {.max = SIZE_MAX / 4}, body = type;
 	int r = MULTIPART_UNCHANGED;
 
-	buf_init(&type, SIZE_MAX / 4);
-	buf_init(&body, SIZE_MAX / 4);
 	if (!request.content_encoding.len)
 		r = multipart_relabel(request.content_type, request.body, &type, &body);
 	request.content_type = buf_str(&type);
@@ -95,8 +93,6 @@ static int relabel(struct fingerprint_request request, struct arena *mem, struct
 	request.relabels = false;
 	if (r == 0)
 		r = fingerprint_digest(&request, mem->ceiling, fingerprint);
-	buf_fini(&type);
-	buf_fini(&body);
 	return r < 0 ? r : 0;
 }
 

@@ -28,7 +28,8 @@ static bool is_qualifier(struct str name, struct str word)
 }
 
 /* Neither token-transfers nor auth-service is one, nor a payment's pre-auth or authorization. */
-bool sign_in_is_name(struct str name)
+/* Of a path segment or an operation name. */
+static bool sign_in_is_name(struct str name)
 {
 	const struct words words = words_of_operation(name);
 	struct str thing = name_without_ending(name, "json xml php *create new *exchange renew");

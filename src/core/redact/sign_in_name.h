@@ -4,10 +4,7 @@
 
 #include "base/str.h"
 
-/* Does this path segment or operation name a token, a session or authentication? */
-bool sign_in_is_name(struct str name);
-
-/* Does the end of this path? */
+/* Does the end of this path name a token, a session or authentication? */
 bool sign_in_is_path(struct str path);
 
 #endif
