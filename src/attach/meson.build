@@ -5,4 +5,5 @@ sources += files(
   'listener.c',
   'record.c',
   'remembered.c',
-  'settings.c')
+  'settings.c',
+  'upgrade.c')

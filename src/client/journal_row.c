@@ -10,11 +10,9 @@
 #include "client/journal_internal.h"
 
 #include "base/err.h"
+#include "client/left.h"
 
-#include <pthread.h>
 #include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 
 enum { PRIMARY = 0xff /* of SQLite's codes, the part that names the kind */, UTF8_MAX = 4 };
@@ -32,74 +30,36 @@ int journal_say(struct journal_error *err, int code, const char *format, ...)
 	return code;
 }
 
-/*
- * Claims that this process has left behind.
- *
- * An owner's name stands for a process. One that could not settle a claim, on a full disk say, is
- * still alive, and its claim would keep its own next try out until it ends. So who gives up on a
- * claim says so here, to every journal that this process opens.
- *
- * This is of the process as the owner's name is: journals come and go, and whatever they left stays
- * claimed. Hence it hangs from no journal, and has a lock of its own.
- *
- * Always true: what is in the list was claimed by this process, and given up. What is not, because
- * it was forgotten, is taken for somebody at work, which is on the safe side.
- * Cannot fail.
- */
-
-enum { LEFT_MAX = 64 }; /* claims that are remembered; one more takes the place of the oldest */
-
-/* One entry of one file, by whatever path it was opened. */
-struct left_claim {
-	uint64_t device, file;
-	int64_t entry;
-};
-
-static pthread_mutex_t left_lock = PTHREAD_MUTEX_INITIALIZER;
-static struct left_claim left_claims[LEFT_MAX];
-static size_t left_next; /* where the next one goes */
-
-/* With the lock. An entry's id is never 0: such a place is empty. */
-static struct left_claim *left_find(const struct journal *journal, int64_t id)
+static struct left_claim claim_of(const struct journal *journal, int64_t id)
 {
-	for (struct left_claim *claim = left_claims; claim < left_claims + LEFT_MAX; claim++)
-		if (claim->entry == id && claim->file == journal->file &&
-		    claim->device == journal->device)
-			return claim;
-	return NULL;
+	return (struct left_claim){journal->device, journal->file, id};
 }
 
 bool journal_is_busy(const struct journal *journal, const struct journal_entry *entry)
 {
-	bool is_ours = str_equal(entry->owner, str_from(journal->owner)), is_left;
+	struct left_claim claim = claim_of(journal, entry->id);
+	bool is_ours = str_equal(entry->owner, str_from(journal->owner));
 
-	pthread_mutex_lock(&left_lock);
-	is_left = left_find(journal, entry->id) != NULL;
-	pthread_mutex_unlock(&left_lock);
-	return entry->is_owner_alive && !(is_ours && (journal->held == entry->id || is_left));
+	return entry->is_owner_alive &&
+	       !(is_ours && (journal->held == entry->id || left_has(&claim)));
 }
 
 void journal_hold(struct journal *journal, int64_t id)
 {
-	struct left_claim *left;
+	struct left_claim claim = claim_of(journal, id);
 
 	if (journal->held != id)
 		journal_leave(journal);
-	pthread_mutex_lock(&left_lock);
-	left = left_find(journal, id);
-	if (left)
-		*left = (struct left_claim){};
-	pthread_mutex_unlock(&left_lock);
+	left_remove(&claim);
 	journal->held = id;
 }
 
 void journal_leave(struct journal *journal)
 {
-	pthread_mutex_lock(&left_lock);
-	if (journal->held && !left_find(journal, journal->held))
-		left_claims[left_next++ % LEFT_MAX] =
-			(struct left_claim){journal->device, journal->file, journal->held};
-	pthread_mutex_unlock(&left_lock);
+	struct left_claim claim = claim_of(journal, journal->held);
+
+	if (journal->held)
+		left_add(&claim);
 	journal->held = 0;
 }
 

@@ -10,6 +10,7 @@ sources += files(
   'journal_open.c',
   'journal_prune.c',
   'journal_row.c',
+  'left.c',
   'owner.c',
   'payload.c',
   'result_json.c',

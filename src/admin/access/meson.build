@@ -1,4 +1,5 @@
 sources += files(
   'api_caller.c',
   'api_keys.c',
-  'api_session.c')
+  'api_session.c',
+  'key_wish.c')

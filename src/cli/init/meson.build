@@ -12,6 +12,7 @@ cli_sources += files(
   'init_output.c',
   'init_paging.c',
   'init_profile.c',
+  'init_reads.c',
   'init_recovery.c',
   'init_rule.c',
   'init_screen.c',

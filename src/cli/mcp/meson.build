@@ -4,6 +4,7 @@ cli_sources += files(
   'entry_variables.c',
   'host_entries.c',
   'host_marks.c',
+  'install_coverage.c',
   'server_proxy.c',
   'stable_program.c',
   'uninstall_remains.c')

@@ -6,5 +6,6 @@ cli_sources += files(
   'op_view.c',
   'pending_view.c',
   'preview_view.c',
+  'resolve_view.c',
   'story_view.c',
   'table.c')

@@ -1,4 +1,5 @@
 sources += files(
+  'odd_space.c',
   'variables.c',
   'yaml.c',
   'yaml_alias.c')

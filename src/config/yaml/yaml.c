@@ -13,6 +13,7 @@
 
 #include "base/err.h"
 #include "base/text_file.h"
+#include "config/yaml/odd_space.h"
 #include "config/yaml/yaml_alias.h"
 
 #include <yaml.h>
@@ -61,57 +62,6 @@ struct builder {
 
 static int next_event(struct builder *builder, yaml_parser_t *parser);
 static int take_event(struct builder *builder, const yaml_event_t *event);
-
-/*
- * Spaces that look ordinary but are text to YAML. Pages and chats put them into copied examples.
- */
-
-static const struct {
-	const char *bytes, *name;
-} spaces[] = {
-	{"\u00a0", "a no-break space (U+00A0)"},
-	{"\u2007", "a figure space (U+2007)"},
-	{"\u2009", "a thin space (U+2009)"},
-	{"\u200b", "a zero-width space (U+200B)"},
-	{"\u202f", "a narrow no-break space (U+202F)"},
-	{"\u3000", "an ideographic space (U+3000)"},
-};
-
-static const char *at_start(struct str text)
-{
-	for (size_t i = 0; i < sizeof(spaces) / sizeof(spaces[0]); i++) {
-		if (str_starts_with(text, str_from(spaces[i].bytes)))
-			return spaces[i].name;
-	}
-	return NULL;
-}
-
-/* Each returns a name such as "a no-break space (U+00A0)", or NULL if there is none. */
-static const char *odd_space_within(struct str text)
-{
-	const char *name = NULL;
-
-	for (; !name && text.len; text = str_from_index(text, 1))
-		name = at_start(text);
-	return name;
-}
-
-static const char *odd_space_at_edge(struct str text)
-{
-	size_t last = text.len ? text.len - 1 : 0;
-
-	while (last && ((unsigned char)text.at[last] & 0xc0) == 0x80)
-		last--;
-	return at_start(text) ? at_start(text) : at_start(str_from_index(text, last));
-}
-
-/* In `key:` and such a space, which YAML reads as one word with what follows. */
-static const char *odd_space_after_key(struct str text)
-{
-	size_t colon = str_find(text, ':');
-
-	return colon < str_find(text, ' ') ? at_start(str_from_index(text, colon + 1)) : NULL;
-}
 
 static int read_under(const struct rules *rules, struct str text, const char *name,
 		      struct arena *mem, struct settings_report *report, struct node **out_root)

@@ -6,6 +6,7 @@ sources += files(
   'command_fault.c',
   'command_field.c',
   'command_schema.c',
+  'currencies.c',
   'matcher.c',
   'money.c',
   'reference.c',

@@ -1,6 +1,7 @@
 sources += files(
   'pipes.c',
   'proxy.c',
+  'proxy_wire.c',
   'server.c',
   'session.c',
   'shell.c',

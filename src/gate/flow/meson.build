@@ -22,6 +22,7 @@ sources += files(
   'declared/wording.c',
   'flow.c',
   'inbox.c',
+  'keys/action_intent.c',
   'keys/claim_caller.c',
   'keys/claim_server.c',
   'keys/client_key.c',

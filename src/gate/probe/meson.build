@@ -5,6 +5,7 @@ sources += files(
   'ask_page.c',
   'ask_scope.c',
   'command_input.c',
+  'filtered_body.c',
   'freshness.c',
   'job.c',
   'key_values.c',

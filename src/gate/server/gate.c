@@ -13,8 +13,6 @@
 #include "store/directory.h"
 
 #include "base/err.h"
-#include "base/file_io.h"
-#include "base/file_owner.h"
 #include "config/mcp.h"
 #include "config/project.h"
 #include "config/wrapped_tools.h"
@@ -23,7 +21,6 @@
 #include "gate/credential/file.h"
 #include "gate/flow/declared/delivery.h"
 #include "gate/flow/retry/shared_scan.h"
-#include "gate/gate.h"
 #include "gate/http/cors.h"
 #include "gate/message/restore_hold.h"
 #include "gate/peers/peers.h"
@@ -34,13 +31,13 @@
 #include "gate/server/changes/changes.h"
 #include "gate/server/documents.h"
 #include "gate/server/offers.h"
+#include "gate/server/place.h"
 #include "gate/server/realms.h"
 #include "gate/server/refused_reload.h"
 #include "gate/server/renames.h"
 #include "gate/upstream/pauses.h"
 #include "store/postgres/postgres.h"
 
-#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -105,31 +102,6 @@ static int open_sqlite(struct gate *gate, char *why, size_t why_size)
 	if (r == 0 && is_new)
 		store_log_created(gate->log);
 	return r;
-}
-
-/*
- * Machines that share a database may have different files at one path, as two branches of a CI job
- * do. So a path counts only together with a random number in the data directory, its place.
- *
- * 0 if it has none. Only a new directory gets one, because it changes the stored names. A place
- * that cannot be stored lasts as long as the process.
- */
-static int64_t place_of(const struct gate *gate, bool is_new)
-{
-	char path[PATH_MAX];
-	int64_t place = 0;
-	[[gnu::cleanup(file_close)]] int fd = -1;
-
-	snprintf(path, sizeof(path), "%s/place", gate_settings(gate)->data.at);
-	fd = file_owner_open(AT_FDCWD, path,
-			     (is_new ? O_WRONLY | O_CREAT : O_RDONLY) | O_NOFOLLOW | O_CLOEXEC,
-			     0600);
-	if (!is_new)
-		return fd >= 0 && read(fd, &place, sizeof(place)) == sizeof(place) ? place : 0;
-	env_random(gate->env, &place, sizeof(place));
-	if (fd >= 0)
-		(void)file_write_all(fd, str_of((const char *)&place, sizeof(place)));
-	return place;
 }
 
 static int open_store(struct gate *gate, char *why, size_t why_size)

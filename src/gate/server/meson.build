@@ -9,6 +9,7 @@ sources += files(
   'generation.c',
   'interception.c',
   'offers.c',
+  'place.c',
   'projects.c',
   'realms.c',
   'refused_reload.c',

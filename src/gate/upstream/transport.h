@@ -39,7 +39,8 @@ void ask_http_abandon(struct ask *ask);
 
 /* `upstream` may be the entry of an MCP server, which is not ready until it is attached. */
 const struct transport *transport_of(const struct generation *generation, size_t upstream);
-/* Any thread. */
+bool transport_is_ready(const struct generation *generation, size_t upstream);
+/* The same, from any thread. */
 bool transport_reaches(struct gate *gate, const struct settings *settings, size_t upstream);
 struct gate *generation_gate(const struct generation *generation);
 

@@ -66,7 +66,7 @@ struct str mcp_http_lines(const struct mcp_http *http, struct editor *editor, st
 bool mcp_http_has_metadata(const struct settings *settings);
 void mcp_http_send_metadata(struct mcp_http *http);
 
-/* http_response.c. New: NULL without memory, and it aborts the exchange. */
+/* http_response.c. New: NULL without memory. */
 struct mcp_http *mcp_http_new(struct worker *worker, struct exchange *exchange);
 /* An intercepted request is on the hub's loop already, and is not dispatched. */
 void mcp_http_hand_over(struct mcp_http *http);

@@ -66,15 +66,13 @@ struct str mcp_mask(struct editor *editor, const struct generation *generation, 
 {
 	struct masking masking = {.editor = editor, .text = text, .scope = scope};
 	const struct settings *settings = generation->settings;
+	[[gnu::cleanup(redactor_fini)]] struct redactor known = {};
 
 	if (text.len && upstream < settings->upstream_count &&
-	    settings->upstreams[upstream].credential.secret.len) {
-		[[gnu::cleanup(redactor_fini)]] struct redactor known = {};
-
+	    settings->upstreams[upstream].credential.secret.len)
 		echo_add_secrets(&known, &generation->hold->credentials[upstream]);
-		for (size_t i = 0; i < known.count; i++)
-			mask(&masking, buf_str(&known.secrets[i]));
-		editor->has_failed |= known.has_failed;
-	}
+	for (size_t i = 0; i < known.count; i++)
+		mask(&masking, buf_str(&known.secrets[i]));
+	editor->has_failed |= known.has_failed;
 	return masking.text;
 }

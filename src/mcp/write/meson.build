@@ -5,6 +5,7 @@ sources += files(
   'input.c',
   'notice.c',
   'quote.c',
+  'refusal_text.c',
   'report.c',
   'result.c',
   'sender.c',

@@ -1,4 +1,5 @@
 sources += files(
+  'queries.c',
   'runs.c',
   'session.c',
   'upstreams.c')

@@ -8,15 +8,12 @@
 #include "proxy/gateway/runs.h"
 
 #include "attach/settings.h"
-#include "config/profiles.h"
 #include "config/project.h"
-#include "gate/gate.h"
 #include "gate/report/coverage.h"
 #include "gate/report/open_writes.h"
-#include "net/client_channel.h"
 #include "net/files.h"
+#include "proxy/gateway/queries.h"
 #include "proxy/gateway/upstreams.h"
-#include "proxy/protocol.h"
 
 #include <fcntl.h>
 #include <stdlib.h>
@@ -36,149 +33,8 @@ struct run {
 	uint16_t port;
 	struct project *project;
 	struct run_upstreams *upstreams; /* the project's */
-	bool has_key;
-	bool is_limited;    /* its API key may call only some actions */
-	struct list checks; /* those that are connecting */
+	struct run_queries queries;
 };
-
-/*
- * Tells a run what its settings say about a host, and how a connection to it ends (see
- * proxy/protocol.h). A check connects exactly as a request would, with the upstream's URL, proxy
- * and roots. It sends no request, and shares no connection or TLS session with one.
- */
-struct check {
-	struct list link;
-	struct loop *loop;
-	struct loop_task finish;
-	struct settings_hold *hold; /* a reload would close the file of the roots */
-	struct dialer *dialer;
-	struct channel *channel;
-	struct run_answer answer;
-	int fd;
-};
-
-static void describe_upstream(const struct settings *settings, size_t index, struct run_answer *out)
-{
-	const struct settings_upstream *upstream = &settings->upstreams[index];
-	struct profile unused;
-
-	out->needs_own_route |= upstream_lends_credential(upstream);
-	out->has_rules |= upstream_lends_credential(upstream);
-	out->has_background_requests |= upstream->downstream_key.len > 0;
-	for (size_t i = 0; i < settings->action_count; i++) {
-		const struct action *action = &settings->actions[i];
-
-		if (action->upstream != index || action->tool.len)
-			continue;
-		out->has_background_requests = true;
-		out->has_rules |=
-			!action->is_inherited || !profile_find(upstream->profile, &unused);
-	}
-}
-
-/* A connection can carry any path, so every upstream on the same server counts. */
-static struct run_answer describe(const struct run *run, const struct settings *settings,
-				  const struct destination *destination,
-				  const struct settings_upstream *upstream)
-{
-	const char *proxy =
-		egress_proxy(&run->upstreams->egress, &destination->host, upstream->url.is_tls);
-	struct run_answer answer = {.is_alias = !destination_is_url(destination, upstream),
-				    .has_proxy = upstream->proxy.len > 0};
-
-	answer.has_rules = answer.is_alias || (run->has_key && run->is_limited) ||
-			   settings->undeclared == SETTINGS_UNDECLARED_DENY;
-	answer.needs_own_route =
-		answer.is_alias ||
-		(answer.has_proxy &&
-		 (proxy_is_run(proxy) || !str_equal(upstream->proxy, str_from(proxy))));
-	for (size_t i = 0; i < settings->upstream_count; i++) {
-		if (destination_is_url(destination, &settings->upstreams[i]))
-			describe_upstream(settings, i, &answer);
-	}
-	return answer;
-}
-
-static void finish(struct loop_task *task)
-{
-	struct check *check = list_entry(task, struct check, finish);
-
-	send(check->fd, &check->answer, sizeof(check->answer), MSG_NOSIGNAL | MSG_DONTWAIT);
-	close(check->fd);
-	loop_task_cancel(task);
-	if (check->channel)
-		channel_close(check->channel);
-	dialer_free(check->dialer);
-	settings_hold_drop(check->hold);
-	list_remove(&check->link);
-	free(check);
-}
-
-static void on_opened(void *owner, const struct channel_failure *failure)
-{
-	struct check *check = owner;
-
-	if (channel_is_unverified(check->channel))
-		check->answer.connection = RUN_UNVERIFIED;
-	else if (dialer_lacks_certificate(check->dialer))
-		check->answer.connection = RUN_WANTS_CERTIFICATE;
-	else
-		check->answer.connection = failure ? RUN_UNREACHABLE : RUN_CONNECTED;
-	channel_close(check->channel);
-	check->channel = NULL;
-	loop_soon(check->loop, &check->finish); /* the dialer is still in use */
-}
-
-static bool start(struct check *check, const struct settings_upstream *upstream,
-		  const struct run_handover *query)
-{
-	static const struct channel_events events = {.opened = on_opened};
-	const struct host host = host_of_url(&upstream->url);
-	char plain_url[HOST_TEXT_SIZE + 8];
-	const struct dialer_settings wanted = {
-		.url = query->purpose == RUN_ASK_PORT ? plain_url : upstream->url.text.at,
-		.proxy = upstream->proxy.at,
-		.ca_file = upstream->ca_file.at,
-		.is_insecure = !upstream->verify,
-		.connect_timeout_ms = upstream->connect_timeout_ms < RUN_CHECK_MS
-					      ? upstream->connect_timeout_ms
-					      : RUN_CHECK_MS,
-	};
-
-	snprintf(plain_url, sizeof(plain_url), "http://%s", FORMAT_HOST(&host, 0));
-	if (dialer_new(check->loop, &wanted, &check->dialer) != 0)
-		return false;
-	check->channel = channel_open(
-		check->dialer,
-		check->answer.needs_own_route || query->uses_name ? NULL : query->addresses,
-		&events, check);
-	return check->channel != NULL;
-}
-
-/* Takes `fd`, and closes it once it has sent the answer, or has none. */
-static void answer_query(struct run *run, const struct run_handover *query, int fd)
-{
-	struct settings_hold *hold = run->project->hold;
-	const struct settings *settings = hold->settings;
-	const struct destination destination = {query->target.host, query->is_https,
-						str_from(query->target.profile)};
-	const struct settings_upstream *upstream = destination_upstream(settings, &destination);
-	struct check *check = upstream ? calloc(1, sizeof(*check)) : NULL;
-
-	if (!check) {
-		close(fd);
-		return;
-	}
-	check->loop = &run->runs->gate->control.loop;
-	check->fd = fd;
-	check->hold = hold;
-	atomic_fetch_add(&hold->holders, 1);
-	check->answer = describe(run, settings, &destination, upstream);
-	loop_task_init(&check->finish, finish);
-	list_append(&run->checks, &check->link);
-	if (query->purpose == RUN_ASK_SETTINGS || !start(check, upstream, query))
-		finish(&check->finish);
-}
 
 static void on_closed(uv_handle_t *poll)
 {
@@ -189,8 +45,7 @@ static void end(struct run *run)
 {
 	uv_close((uv_handle_t *)&run->poll, on_closed);
 	close(run->fd);
-	list_for_each_entry (struct check, check, &run->checks, link)
-		finish(&check->finish);
+	run_queries_cancel(&run->queries);
 	if (run->session)
 		run_session_end(run->session);
 	else if (run->project)
@@ -264,7 +119,7 @@ static bool take_over(struct run *run, const struct run_handover *handover, int 
 	if (connection)
 		run_connection_serve(connection, has_replied ? client : -1);
 	if (handover->purpose != RUN_SERVE && reply.status == ATTACH_OK)
-		answer_query(run, handover, client);
+		run_queries_answer(&run->queries, run->project->hold, handover, client);
 	else if (!connection || !has_replied)
 		close(client);
 	return has_replied;
@@ -358,7 +213,7 @@ static enum attach_status configure(struct run *run, struct run_shared *shared,
 	if (!shared->has_attached)
 		coverage_expect_actions(&shared->coverage, run->project->hold->settings);
 	/* Beside another command, they would be that one's. An API key sees only its own writes. */
-	if (!shared->has_attached && shared->is_background && !run->has_key &&
+	if (!shared->has_attached && shared->is_background && !run->queries.has_key &&
 	    run->runs->hub->session_count == 1)
 		open_writes_add_earlier(gate, &shared->report);
 	shared->upstream_egress = run->upstreams->egress;
@@ -409,9 +264,11 @@ static struct run *run_new(struct proxy_runs *runs, const struct run_shared *sha
 				    .project = guest->project,
 				    .upstreams = upstreams};
 	if (run && watch(run, guest->fd)) {
-		run->is_limited = guest->caller.action_count > 0;
-		run->has_key = guest->hello.key[0] != '\0';
-		list_init(&run->checks);
+		run->queries = (struct run_queries){.loop = &runs->gate->control.loop,
+						    .egress = &upstreams->egress,
+						    .is_limited = guest->caller.action_count > 0,
+						    .has_key = guest->hello.key[0] != '\0'};
+		list_init(&run->queries.open);
 		guest->project = NULL;
 		return run;
 	}

@@ -21,6 +21,7 @@ sources += files(
   'request.c',
   'roots.c',
   'run_files.c',
+  'sampler.c',
   'tcp_table.c',
   'tls_records.c',
   'tunnel.c',

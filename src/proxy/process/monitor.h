@@ -2,8 +2,8 @@
 #ifndef PROXY_MONITOR_H
 #define PROXY_MONITOR_H
 
-#include "proxy/process/bypass.h"
 #include "proxy/process/environment.h"
+#include "proxy/process/sampler.h"
 
 struct monitor {
 	pthread_mutex_t lock;		 /* of the rest, and of the environment's files */
