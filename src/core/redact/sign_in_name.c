@@ -28,7 +28,6 @@ static bool is_qualifier(struct str name, struct str word)
 }
 
 /* Neither token-transfers nor auth-service is one, nor a payment's pre-auth or authorization. */
-/* Of a path segment or an operation name. */
 static bool sign_in_is_name(struct str name)
 {
 	const struct words words = words_of_operation(name);

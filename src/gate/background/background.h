@@ -33,8 +33,7 @@ void background_wake(struct gate *gate);
 
 /* Strongest first. */
 enum wish_kind {
-	WISH_SLOW,  /* its sender outwaits the short default timeout, so a resend gets a longer one
-		     */
+	WISH_SLOW,  /* its sender outwaits the default timeout, so a resend gets a longer one */
 	WISH_RETRY, /* of a client that waits */
 	WISH_PROBE, /* one probe, after which nothing is resent */
 	WISH_DUE,   /* the reconciler's own */

@@ -20,8 +20,8 @@ struct trial {
 	struct operation_id id;
 	bool is_wished;		 /* by a caller; else it was due */
 	bool is_awaited;	 /* by a caller who came after it had begun */
-	bool only_probes;	 /* see background_wish(, WISH_PROBE) */
-	bool is_slow;		 /* see background_wish(, WISH_SLOW) */
+	bool only_probes;	 /* see WISH_PROBE */
+	bool is_slow;		 /* see WISH_SLOW */
 	bool has_waiting_client; /* when its last step was chosen */
 	int64_t throttled_ms;	 /* Unix time at which the Retry-After of a probe ends; or 0 */
 	struct lane *lane;	 /* whose room it has; NULL: it has none yet */

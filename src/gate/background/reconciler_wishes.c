@@ -90,7 +90,6 @@ static void told_due(struct store_command *command)
 	struct lane *lane = command->owner;
 	struct background *background = lane->background;
 
-	lane->is_looking = false;
 	background->commands--;
 	if (command->result == 0)
 		lane->ask_ms = command->take.due_ms;
@@ -109,6 +108,7 @@ static void told_due(struct store_command *command)
 			try_it(background, lane, &operation->id, NULL);
 	}
 	arena_fini(&lane->due_mem);
+	lane->is_looking = false; /* only now, since the next look reuses the command */
 	if (lane->looks_again)
 		reconciler_look(lane);
 	lane_wait(lane);

@@ -15,7 +15,7 @@ enum next_trigger {
 	TRIGGER_NONE, /* the operation is only shown */
 	TRIGGER_SCHEDULE,
 	TRIGGER_RETRY,
-	TRIGGER_PROBE_ONLY, /* see background_wish(, WISH_PROBE) */
+	TRIGGER_PROBE_ONLY, /* see WISH_PROBE */
 	TRIGGER_OPERATOR,   /* op resolve --probe */
 };
 

@@ -384,8 +384,8 @@ bool gate_reload_with_server(struct gate *gate, struct str server)
 		log_note(gate->log, LOG_WARNING, "reload-refused", "what", against);
 		return false;
 	}
-	if (gate_is_reloading(
-		    gate)) { /* the file may have changed since: read it once more, then */
+	if (gate_is_reloading(gate)) {
+		/* the file may have changed since: read it once more, then */
 		loop_timer_start(&gate->control.loop, &gate->reload_timer, RELOAD_AGAIN_MS);
 		return false;
 	}
