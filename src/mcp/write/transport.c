@@ -118,12 +118,15 @@ static void await_input(struct mcp_call *write)
 /* Earlier rounds did arrive, so the operation keeps waiting for this one. */
 static void round_not_sent(struct mcp_call *write, struct mcp_call *client)
 {
+	struct str error;
+
 	await_input(write);
 	if (!client)
 		return;
-	mcp_call_respond(client, "error",
-			 mcp_error(&client->editor, RPC_INTERNAL_ERROR,
-				   "The input did not reach the server. Send it again."));
+	error = mcp_error(&client->editor, RPC_INTERNAL_ERROR,
+			  "The input did not reach the server. Send it again.");
+	if (mcp_call_respond(client, "error", error) && client->request)
+		client->request->is_watched = false; /* its next call waits for the result */
 	mcp_call_abandon(client);
 }
 

@@ -295,3 +295,14 @@ def test_further_round_of_a_call_is_no_second_write(start, remote):
     remote.on('tools/call', returns(result={'resultType': 'input_required', 'requestState': 's'}))
     assert text(client.call(requestState=client.call()['requestState'])) == 'result 1'
     assert verdict(client.call()) == 'replayed' and remote.calls() == 2
+
+
+def test_result_after_a_refused_round_is_not_listed_as_lost(start, remote):
+    """The client gets the 401 for its input, sends that again, and gets the result. So it knows the write."""
+    client = start({'unique': {'per': 'content'}}, revision=MODERN)
+    remote.on('tools/call', returns(result={'resultType': 'input_required', 'requestState': 's'}),
+              answer(401, works=False))
+    state = client.call()['requestState']
+    assert client.begin(requestState=state).status == 401
+    assert text(client.call(requestState=state)).startswith('result')
+    assert text(client.call(title='another')).startswith('result')
