@@ -4,18 +4,33 @@
  */
 #include "base/terminal.h"
 
-#include <unistr.h>
-
 enum { NO_UTF8 = -1, ESCAPE_MAX = 12 };
 
 /* The code point at the start of `text` and its length in bytes; NO_UTF8 and 1. */
 static int32_t next_character(struct str text, size_t *out_len)
 {
-	ucs4_t point;
-	int len = u8_mbtoucr(&point, (const uint8_t *)text.at, text.len);
+	static const int32_t smallest[] = {0, 0, 0x80, 0x800, 0x10000};
+	uint8_t first = (uint8_t)text.at[0];
+	size_t len = first < 0x80 ? 1 : first < 0xc2 ? 0 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
+	int32_t point;
 
-	*out_len = len > 0 ? (size_t)len : 1;
-	return len > 0 ? (int32_t)point : NO_UTF8;
+	*out_len = 1;
+	if (len == 1)
+		return first;
+	if (len == 0 || len > text.len || first > 0xf4)
+		return NO_UTF8;
+	point = first & (0x7f >> len);
+	for (size_t i = 1; i < len; i++) {
+		uint8_t next = (uint8_t)text.at[i];
+
+		if ((next & 0xc0) != 0x80)
+			return NO_UTF8;
+		point = point << 6 | (next & 0x3f);
+	}
+	if (point < smallest[len] || point > 0x10ffff || (point >= 0xd800 && point <= 0xdfff))
+		return NO_UTF8;
+	*out_len = len;
+	return point;
 }
 
 /*
