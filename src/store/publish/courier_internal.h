@@ -17,7 +17,7 @@
 enum { COURIER_WHY_MAX = 512 };
 
 /* What became of a call. */
-enum courier_end {
+enum courier_end : int {
 	COURIER_DONE,
 	COURIER_AGAIN,	 /* it could not be reached, or did not understand */
 	COURIER_REFUSED, /* what it knows contradicts this log, or it does not know the log */
