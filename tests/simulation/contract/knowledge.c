@@ -120,12 +120,22 @@ static bool may_have_told(const struct submission *answer, const struct submissi
 		content_may_have_missed(answer, write->revealed));
 }
 
+/* A second commit records that a refusal, or an unknown write's own response, was delivered. */
+static bool is_note_stored(const struct submission *answer)
+{
+	int64_t stored = noticed(answer->ended);
+
+	return (world.crashed < answer->began || world.first_crashed > stored) &&
+	       !trap_sprang_between(TRAP_FAILED_COMMIT, answer->began, stored);
+}
+
 static bool has_told(const struct submission *answer, const struct submission *write,
 		     const struct submission *request)
 {
 	if (answer->result == write && answer->is_success)
 		return is_before(answer->answered, request) && !answer->is_query &&
-		       !content_may_be_unrecorded(write, answer);
+		       !content_may_be_unrecorded(write, answer) &&
+		       (!has_state(answer, "unknown") || is_note_stored(answer));
 	if (answer != write || !is_undisturbed() || is_dispatched(write->action))
 		return false;
 	if (contract.has_tools && write->error == write && !write->status)
@@ -165,15 +175,6 @@ bool is_identical(const struct submission *a, const struct submission *b, enum c
 				    a->user == b->user && a->token == b->token));
 }
 
-/* A second commit records that it was delivered. */
-static bool is_refusal_stored(const struct submission *refused)
-{
-	int64_t stored = noticed(refused->ended);
-
-	return (world.crashed < refused->began || world.first_crashed > stored) &&
-	       !trap_sprang_between(TRAP_FAILED_COMMIT, refused->began, stored);
-}
-
 /* Does it repeat the generated idempotency key of a refused request, or of a write? */
 static bool is_automatic(const struct submission *repeat, enum certainty how)
 {
@@ -182,7 +183,7 @@ static bool is_automatic(const struct submission *repeat, enum certainty how)
 			continue;
 		if (how == POSSIBLY ||
 		    (is_identical(each, repeat, CERTAINLY) && shares_attempt(each, repeat) &&
-		     (each->executed || (is_repeat_refusal(each) && is_refusal_stored(each)))))
+		     (each->executed || (is_repeat_refusal(each) && is_note_stored(each)))))
 			return true;
 	}
 	return false;
@@ -198,7 +199,7 @@ bool repeats_refusal(const struct submission *refused, const struct submission *
 	if (how == POSSIBLY)
 		return (refused->answered ? refused->ended : refused->began) <=
 		       MAX(repeat->began, traps_active_until()) + REACTION_MS * MS;
-	return is_before(refused->answered, repeat) && is_refusal_stored(refused) && !contract.lost;
+	return is_before(refused->answered, repeat) && is_note_stored(refused) && !contract.lost;
 }
 
 bool was_confirmed(const struct submission *refused, const struct submission *request,
