@@ -46,7 +46,7 @@ struct task_entry {
 	int64_t op;
 	int64_t attempt, action, target; /* of the write; see task_place */
 	enum entry_flag flags;
-	int64_t known_until; /* its attempt then knew the others' writes up to here; or 0 */
+	int64_t known_until; /* its attempt knew the others' claims up to here; or 0 */
 	int64_t repeats;     /* an identical earlier write; or 0 */
 	int64_t key, content, shape, call_entry; /* in a tool call's list */
 	int64_t previous, previous_target; /* of a doubt: its attempt's write before it; or 0 */

@@ -299,11 +299,13 @@ static int learn(struct ledger *ledger, const struct claim_facts *facts,
 {
 	const struct task_refusal *refusal = facts->decision.confirmed;
 	unsigned flags = write->entry.rule_flags;
+	/* An identical write stops a request even if the attempt was shown it before. */
+	bool is_news = write->is_of_other_attempt || (write->stops && write->is_lost);
 
 	if (refusal && numbers_have(refusal->hidden, write->entry.op))
-		return write->stops ? put_doubt(ledger, facts->rule.place, write->entry,
-						ENTRY_HIDDEN | (write->is_lost ? ENTRY_LOST : 0u))
-				    : 0;
+		return is_news ? put_doubt(ledger, facts->rule.place, write->entry,
+					   ENTRY_HIDDEN | (write->is_lost ? ENTRY_LOST : 0u))
+			       : 0;
 	if (!write->is_lost && !write->is_silent && !write->was_hidden &&
 	    (flags & RULE_REPORTED || !(flags & RULE_PER_CONTENT)))
 		return 0;
@@ -359,7 +361,10 @@ int confirm_add_write(struct ledger *ledger, const struct store_command *claim,
 	if (r == 0 && entry.repeats)
 		r = ledger->rows->term_insert(ledger, entry.op, STORE_TERM_REPEAT);
 	if (r == 0 && confirm && claim->claim.did_pick_up)
-		r = put_told(ledger, place, entry.op, ENTRY_TOLD);
+		r = ledger->rows->entry_put(
+			ledger,
+			&(struct task_entry){list_name(LIST_TOLD, place), entry.op, entry.op,
+					     .flags = ENTRY_TOLD, .known_until = entry.position});
 	if (r == 0 && refusal)
 		r = ledger->rows->refusal_put(ledger, refusal->id, refusal->left_ms, entry.op);
 	return r == 0 ? put_call(ledger, place, entry.op, 0) : r;

@@ -432,7 +432,8 @@ static void visit_told(void *context, const struct task_entry *entry)
 {
 	struct earlier_write *write = find_write(&((struct reader *)context)->out->rule, entry->op);
 
-	if (!write)
+	/* The attempt has retried the write, but another may have claimed it since. */
+	if (!write || (entry->known_until && write->entry.position > entry->known_until))
 		return;
 	write->is_told = entry->flags & ENTRY_TOLD;
 	write->may_repeat = entry->flags & ENTRY_MAY_REPEAT;
