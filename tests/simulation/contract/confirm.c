@@ -36,7 +36,8 @@ static bool counts(const struct submission *write, const struct submission *requ
 	if (write == request || write->is_query || write->account != request->account)
 		return false;
 	/* Only a repeated idempotency key leads to another task's write. */
-	if (write->task != request->task && !has_same_key(write, request, how))
+	if (write->task != request->task && !has_same_key(write, request, how) &&
+	    (how == CERTAINLY || !call_may_replay(write, request)))
 		return false;
 	if (how == CERTAINLY)
 		return write->was_unclear && !may_be_absent(write) && !write->was_job &&
@@ -207,13 +208,25 @@ static enum rule rule_against(const struct submission *write, const struct submi
 	return has_lost_result(write, request, CERTAINLY) ? OF_LOST_RESULT : NO_RULE;
 }
 
+/* It took over an unmade write that a client's leaving or a crash had left in doubt. */
+static bool may_continue_lost(const struct submission *write, const struct submission *request)
+{
+	for_each_submission (each) {
+		if (each != write && (each->left || world.crashed >= each->began) &&
+		    !each->executed && has_same_key(each, write, POSSIBLY) &&
+		    has_lost_result(each, request, POSSIBLY))
+			return true;
+	}
+	return false;
+}
+
 /* A call that is entered again with another request is shown its first write. */
 static bool may_stop(const struct submission *write, const struct submission *request)
 {
 	return counts(write, request, POSSIBLY) &&
 	       (call_may_replay(write, request) || is_repeated_by(write, request, POSSIBLY) ||
 		is_of_other_attempt(write, request, POSSIBLY) ||
-		has_lost_result(write, request, POSSIBLY));
+		has_lost_result(write, request, POSSIBLY) || may_continue_lost(write, request));
 }
 
 /* What is sent */
