@@ -99,10 +99,11 @@ struct live_key {
 
 /* With STORE_LIST, in place of its filters. Submit it again while page.has_more is set. */
 struct store_live_keys {
-	int64_t term;	 /* of the writes to list; 0: those of version 1 */
-	int64_t from_ms; /* created since */
-	int limit;	 /* operations to read, up to LIVE_KEYS_PAGE */
-	int64_t after;	 /* `last` of the previous page; or 0 */
+	int64_t term;	   /* of the writes to list; 0: those of version 1 */
+	int64_t from_ms;   /* created since */
+	int limit;	   /* operations to read, up to LIVE_KEYS_PAGE */
+	int64_t after;	   /* `last` of the previous page; or 0 */
+	bool doubts_clock; /* also those that have expired only by a doubted clock */
 
 	/* out */
 	int64_t last;

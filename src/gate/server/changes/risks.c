@@ -38,6 +38,7 @@ size_t load_visit_keys(struct load *load, struct store_live_keys *page,
 	bool continues = true;
 	size_t pages = 0;
 
+	page->doubts_clock = !load->gate->overrides.is_background; /* as its claims do */
 	for (; continues && !load->failure; pages++) {
 		[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = PAGE_MEMORY};
 		struct store_command list = {

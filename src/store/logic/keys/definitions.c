@@ -8,6 +8,7 @@
 
 #include "base/err.h"
 #include "store/logic/keys/declared_keys.h"
+#include "store/logic/keys/gap.h"
 #include "store/logic/stored_v1/earlier_keys.h"
 #include "store/logic/stored_v1/remembered.h"
 
@@ -138,6 +139,7 @@ int definitions_include(struct ledger *ledger, int64_t id)
 static int read_key(struct ledger *ledger, struct store_command *command, int64_t op,
 		    struct live_key *out)
 {
+	int64_t now_ms = ledger->now_ms;
 	struct ledger_rule rule;
 	int r = ledger_read_rule(ledger, op, &rule);
 
@@ -148,7 +150,9 @@ static int read_key(struct ledger *ledger, struct store_command *command, int64_
 	if (r != 0)
 		return r;
 	out->op = op;
-	r = rule.until_ms ? declared_keys_holds(ledger, out->write, ledger->now_ms)
+	if (command->list.live_keys->doubts_clock)
+		now_ms = gap_trusted_ms(ledger, out->write);
+	r = rule.until_ms ? declared_keys_holds(ledger, out->write, now_ms)
 			  : remembered_describe(ledger, &rule, out);
 	if (r <= 0)
 		return r < 0 ? r : STORE_ABSENT;
