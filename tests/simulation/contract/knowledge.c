@@ -135,7 +135,9 @@ static bool has_told(const struct submission *answer, const struct submission *w
 	if (answer->result == write && answer->is_success)
 		return is_before(answer->answered, request) && !answer->is_query &&
 		       !content_may_be_unrecorded(write, answer) &&
-		       (!has_state(answer, "unknown") || is_note_stored(answer));
+		       (!has_state(answer, "unknown") || is_note_stored(answer)) &&
+		       (answer == write || !trap_sprang_between(TRAP_STALL_AFTER_WRITE,
+								answer->began, request->began));
 	if (answer != write || !is_undisturbed() || is_dispatched(write->action))
 		return false;
 	if (contract.has_tools && write->error == write && !write->status)
