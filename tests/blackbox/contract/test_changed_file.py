@@ -226,7 +226,8 @@ def test_acceptance_takes_only_a_code(tmp_path):
 def test_acceptance_quotes_the_file_in_the_next_command(tmp_path):
     path = tmp_path / 'my rules.yaml'
     path.write_text('version: 2\n')
-    store = {'COUNTERFOIL_STORE': 'postgresql://user@127.0.0.1:1/unused', 'COUNTERFOIL_MASTER_KEY': os.urandom(32).hex()}
+    store = {'COUNTERFOIL_STORE': 'postgresql://user@127.0.0.1:1/unused',
+             'COUNTERFOIL_MASTER_KEY': os.urandom(32).hex()}
     ran = command('config', 'accept', '0' * 16, '--config', path, '--data', tmp_path, env=store)
     assert f"counterfoil run --config '{path}' -- true" in ran.stdout, ran.stderr
 
