@@ -67,8 +67,12 @@ struct entry_query {
 	int64_t op; /* if not 0: those of this write in its scope's list instead */
 	/* If not 0: only writes in flight on another gateway that has sent no heartbeat since. */
 	int64_t silent_ms;
-	bool is_of_scope; /* `list` is a scope's, so it has entries with ENTRY_WRITE */
+	bool is_of_scope;
 };
+
+/* A scope's list needs this: SQLite finds its entries with ENTRY_WRITE through another table. */
+#define SCOPE_QUERY(scope, from, to, limit, visit)                                                 \
+	((struct entry_query){(scope), (from), (to), (limit), (visit), .is_of_scope = true})
 
 enum { ENTRY_QUERIES_MAX = 4, REFUSALS_MAX = 16 };
 

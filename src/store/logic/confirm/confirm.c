@@ -195,10 +195,11 @@ static int64_t new_key(struct ledger *ledger)
 }
 
 static int put_told(struct ledger *ledger, const struct task_place *place, int64_t op,
-		    unsigned flags)
+		    unsigned flags, int64_t known_until)
 {
-	return ledger->rows->entry_put(
-		ledger, &(struct task_entry){list_name(LIST_TOLD, place), op, op, .flags = flags});
+	return ledger->rows->entry_put(ledger, &(struct task_entry){list_name(LIST_TOLD, place), op,
+								    op, .flags = flags,
+								    .known_until = known_until});
 }
 
 static int put_doubt(struct ledger *ledger, const struct task_place *place, struct task_entry write,
@@ -312,7 +313,8 @@ static int learn(struct ledger *ledger, const struct claim_facts *facts,
 	return put_told(
 		ledger, facts->rule.place, write->entry.op,
 		ENTRY_TOLD | ENTRY_LISTED |
-			(may_repeat(facts, write) || write->may_repeat ? ENTRY_MAY_REPEAT : 0u));
+			(may_repeat(facts, write) || write->may_repeat ? ENTRY_MAY_REPEAT : 0u),
+		0);
 }
 
 int confirm_add_write(struct ledger *ledger, const struct store_command *claim,
@@ -361,10 +363,7 @@ int confirm_add_write(struct ledger *ledger, const struct store_command *claim,
 	if (r == 0 && entry.repeats)
 		r = ledger->rows->term_insert(ledger, entry.op, STORE_TERM_REPEAT);
 	if (r == 0 && confirm && claim->claim.did_pick_up)
-		r = ledger->rows->entry_put(
-			ledger,
-			&(struct task_entry){list_name(LIST_TOLD, place), entry.op, entry.op,
-					     .flags = ENTRY_TOLD, .known_until = entry.position});
+		r = put_told(ledger, place, entry.op, ENTRY_TOLD, entry.position);
 	if (r == 0 && refusal)
 		r = ledger->rows->refusal_put(ledger, refusal->id, refusal->left_ms, entry.op);
 	return r == 0 ? put_call(ledger, place, entry.op, 0) : r;
@@ -409,14 +408,13 @@ static int lose(struct ledger *ledger, int64_t op, bool forgets)
 	if (r != 0 || !(write.flags & ENTRY_WATCHED))
 		return r;
 	if (write.flags & ENTRY_OVER_HTTP)
-		r = ledger->rows->entries_get(
-			ledger,
-			&(struct entry_query){write.list, 0, write.position - 1, PREVIOUS_MAX,
-					      find_previous, .is_of_scope = true},
-			1, &write);
+		r = ledger->rows->entries_get(ledger,
+					      &SCOPE_QUERY(write.list, 0, write.position - 1,
+							   PREVIOUS_MAX, find_previous),
+					      1, &write);
 	if (r == 0)
 		r = put_doubt(ledger, &place, write, ENTRY_LOST);
-	return r == 0 && forgets ? put_told(ledger, &place, op, 0) : r;
+	return r == 0 && forgets ? put_told(ledger, &place, op, 0, 0) : r;
 }
 
 int confirm_doubt(struct ledger *ledger, int64_t op)
@@ -442,7 +440,7 @@ static int tell(struct ledger *ledger, const struct task_place *place, int64_t o
 
 	if (r != 0 || (write.state == STATE_UNKNOWN && write.attempt == place->attempt))
 		return r;
-	return put_told(ledger, place, op, ENTRY_TOLD);
+	return put_told(ledger, place, op, ENTRY_TOLD, 0);
 }
 
 int confirm_note(struct ledger *ledger, const struct store_confirm_note *note)

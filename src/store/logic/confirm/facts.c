@@ -306,8 +306,7 @@ size_t claim_first_queries(const struct store_command *claim, int64_t now_ms,
 	size_t count = 0;
 
 	if (request->checks_others)
-		out[count++] = (struct entry_query){place->scope, .to = INT64_MAX, FIRST_PAGE,
-						    visit_write, .is_of_scope = true};
+		out[count++] = SCOPE_QUERY(place->scope, 0, INT64_MAX, FIRST_PAGE, visit_write);
 	if (request->checks_own)
 		out[count++] = (struct entry_query){list_name(LIST_DOUBTS, place),
 						    MAX(from_ms, 0) << KEY_TIME_SHIFT, INT64_MAX,
@@ -368,10 +367,9 @@ static int read_earlier_pages(struct reader *reader)
 	for (int limit = CONFIRM_LISTED_MAX; r == 0 && !reader->has_all && reader->read < max &&
 					     reader->reached > oldest_wanted(reader);
 	     limit = PAGE) {
-		const struct entry_query page = {
-			facts->place->scope, oldest_wanted(reader), reader->reached, limit,
-			visit_write,	     .is_of_scope = true,
-		};
+		const struct entry_query page =
+			SCOPE_QUERY(facts->place->scope, oldest_wanted(reader), reader->reached,
+				    limit, visit_write);
 		size_t before = reader->read;
 
 		r = reader->ledger->rows->entries_get(reader->ledger, &page, 1, reader);
