@@ -46,10 +46,7 @@ struct store_owner {
 /* Opens the file each time, so that a network file system revalidates it. */
 static bool read_file(int directory, const char *name, void *out, size_t size)
 {
-	[[gnu::cleanup(file_close)]] int fd =
-		openat(directory, name, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-
-	return fd >= 0 && read(fd, out, size) >= 0;
+	return file_read_start(directory, name, O_NONBLOCK, out, size).at;
 }
 
 static struct record describe_self(int directory)

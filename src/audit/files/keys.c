@@ -302,10 +302,9 @@ int audit_data_key_erase(const char *folder, uint32_t epoch)
 /* A small text file. Its length, or -1. */
 static ssize_t read_text(int fd, const char *name, char *out, size_t size)
 {
-	[[gnu::cleanup(file_close)]] int file =
-		openat(fd, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+	struct str text = file_read_start(fd, name, O_NOFOLLOW | O_NONBLOCK, out, size);
 
-	return file < 0 ? -1 : read(file, out, size);
+	return text.at ? (ssize_t)text.len : -1;
 }
 
 static bool holds(int fd, const char *name, struct str text)
