@@ -38,7 +38,8 @@ size_t load_visit_keys(struct load *load, struct store_live_keys *page,
 	bool continues = true;
 	size_t pages = 0;
 
-	page->doubts_clock = !load->gate->overrides.is_background; /* as its claims do */
+	/* Also for a run's file: under `serve`, a wrong clock must not remove a definition. */
+	page->doubts_clock = !load->gate->overrides.is_background;
 	for (; continues && !load->failure; pages++) {
 		[[gnu::cleanup(arena_fini)]] struct arena mem = {.ceiling = PAGE_MEMORY};
 		struct store_command list = {
