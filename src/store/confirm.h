@@ -97,6 +97,7 @@ struct store_confirm {
 	bool ignores_path; /* its repeat may have another path */
 
 	const struct confirm_list *reviewed; /* or NULL */
+	bool has_tried_replay;		     /* see confirm_list.replays */
 
 	struct confirm_result {
 		enum confirm_verdict verdict;

@@ -13,7 +13,7 @@
 /* It lives in the request's memory, from the first STORE_UNCONFIRMED on. */
 struct confirmation {
 	unsigned rounds;
-	bool has_loose_key, has_replayed;
+	bool has_loose_key;
 	struct review_step *step; /* during STEP_CONFIRM */
 
 	/* Of the last review. */

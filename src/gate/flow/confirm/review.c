@@ -350,8 +350,7 @@ static bool awaits_write(struct request *request, const struct store_operation *
 /* False: the write is not done with, and the request goes on at *out_step. */
 static bool take_write(struct request *request, enum step *out_step)
 {
-	struct confirmation *it = request->confirmation;
-	struct review_step *step = it->step;
+	struct review_step *step = request->confirmation->step;
 	const struct store_operation *write = &next_find(step)->operation;
 	struct confirm_write *entry = &step->list->writes[step->next];
 	bool is_identical = entry->stops && id_op(&entry->id) == facts_of(request)->identical;
@@ -371,17 +370,18 @@ static bool take_write(struct request *request, enum step *out_step)
 		if (awaits_write(request, write, true, out_step))
 			return false;
 	}
-	if (entry->review == REVIEW_SHOWN && step->list->replays && record_is_done(write) &&
-	    !it->has_replayed) {
-		it->has_replayed = true;
-		request->declared->claim.awaited = entry->id;
-		*out_step = end_step(request, STEP_CLAIM);
-		return false;
-	}
 	if (entry->review == REVIEW_SHOWN &&
 	    (entry->stops || entry->is_beneath_call || write->state == STATE_UNKNOWN) &&
 	    awaits_write(request, write, is_identical, out_step))
 		return false;
+	if (step->list->replays) {
+		/* If the next claim does not replay it, a refusal needs the whole list. */
+		facts_of(request)->has_tried_replay = true;
+		if (entry->review == REVIEW_SHOWN && record_is_done(write))
+			request->declared->claim.awaited = entry->id;
+		*out_step = end_step(request, STEP_CLAIM);
+		return false;
+	}
 	finish_write(request, entry, is_identical);
 	return true;
 }

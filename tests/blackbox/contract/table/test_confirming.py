@@ -10,7 +10,7 @@ import pytest
 
 from harness.waiting import wait_done
 
-from .rules import FORM, new_key
+from .rules import FORM, RENEWED, new_key
 
 
 def iso(seconds):
@@ -238,6 +238,13 @@ def test_reentered_call_does_not_confirm_a_later_calls_refusal(model):
     made = model.is_sent(text='One hour', call='a', entry='1')
     model.is_shown(text='One hour', call='b', entry='1')
     model.is_replayed(made, text='One hour', call='a', entry='2')
+
+
+def test_reentered_call_that_cannot_be_replayed_is_shown_the_other_attempts_writes(model):
+    """Its repeat confirms them, so a rewording of one would otherwise be sent unseen."""
+    model.is_sent(text='One hour', call='a', entry='1')
+    model.confirms(attempt=2, text='Fix the boiler', token=RENEWED)
+    model.is_shown('2. Made', 'Fix the boiler', text='One hour', call='a', entry='2', token=RENEWED)
 
 
 def test_reentered_call_does_not_repeat_an_unknown_write(model):
