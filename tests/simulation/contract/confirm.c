@@ -208,13 +208,17 @@ static enum rule rule_against(const struct submission *write, const struct submi
 	return has_lost_result(write, request, CERTAINLY) ? OF_LOST_RESULT : NO_RULE;
 }
 
-/* It took over an unmade write that a client's leaving or a crash had left in doubt. */
+/* It took over an unmade write that a client's leaving, a crash or the store had left in doubt. */
 static bool may_continue_lost(const struct submission *write, const struct submission *request)
 {
 	for_each_submission (each) {
-		if (each != write && (each->left || world.crashed >= each->began) &&
-		    !each->executed && has_same_key(each, write, POSSIBLY) &&
-		    has_lost_result(each, request, POSSIBLY))
+		bool is_in_doubt =
+			each->left || world.crashed >= each->began ||
+			(has_problem(each, "outcome-unknown") &&
+			 trap_sprang_between(TRAP_UNCERTAIN_COMMIT, each->began, each->ended));
+
+		if (each != write && is_in_doubt && !each->executed &&
+		    has_same_key(each, write, POSSIBLY) && has_lost_result(each, request, POSSIBLY))
 			return true;
 	}
 	return false;

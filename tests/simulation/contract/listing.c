@@ -89,7 +89,9 @@ static bool has_other_value(struct str line, const struct submission *write)
 							    [IN_AMOUNT] = "amount\\\":\\\"",
 							    [IN_ITEM] = "item\\\":\\\"",
 							    [IN_PATH] = "/shop-"};
-	struct str values = str_of(line.at, str_find(line, '}'));
+	/* What follows can quote an item of the shop's list. */
+	struct str values =
+		str_cut(line, MIN(str_find(line, '}'), str_index(line, STR(" The API "))));
 
 	for (int part = 0; part < CONTENT_COUNT; part++) {
 		if (prefixes[part] && str_contains(values, str_from(prefixes[part])) &&
