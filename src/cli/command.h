@@ -208,6 +208,7 @@ extern const struct command command_secret;
 extern const struct command command_audit;
 extern const struct command command_vault;
 extern const struct command command_store;
+extern const struct command command_call_prune; /* of call */
 extern const struct command command_audit_show; /* of audit */
 extern const struct command command_audit_export;
 extern const struct command command_audit_rotate;

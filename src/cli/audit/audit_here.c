@@ -8,21 +8,16 @@
  */
 #include "cli/audit/audit_here.h"
 
-#include "attach/client.h"
 #include "audit/files/keys.h"
 #include "audit/search/audit_read.h"
 #include "base/log.h"
-#include "cli/admin/admin_client.h"
 #include "cli/command.h"
-#include "config/store_variables.h"
 #include "gate/peers/peers.h"
 #include "net/client.h"
-#include "store/cluster/cluster.h"
 
 #include <inttypes.h>
 #include <signal.h>
 #include <sodium.h>
-#include <string.h>
 #include <sys/resource.h>
 #include <time.h>
 #include <unistd.h>
@@ -273,40 +268,4 @@ int audit_expand_id(const char *data, struct vault *vault, char id[OPERATION_ID_
 	if (audit_read(&reading) == 0)
 		return short_id_result(&search, "operation up to the log's latest checkpoint", id);
 	return command_failed("%s", reading.why[0] ? reading.why : "out of memory");
-}
-
-/* Runs keep no copy of a shared audit log, so a command that reads it has their gateway make one.
- */
-
-enum { OPTION_DATA, OPTION_CONFIG }; /* of ADMIN_OPTIONS */
-
-/* `serve` has its own copy, and any other directory may be a log that somebody has copied. */
-static bool belongs_to_runs(const char *data)
-{
-	struct attach_hello unused;
-	char room[PATH_MAX];
-
-	if (cluster_owns_directory(data))
-		return attach_background_config(data, &unused);
-	return store_variables() && strcmp(store_variables_directory(data, room), data) == 0;
-}
-
-int audit_find_place(const char *config, const char *data, struct data_place *out)
-{
-	static const struct command_option options[] = {ADMIN_OPTIONS};
-	static const struct command command = {
-		.name = "audit", .options = options, .option_count = ADMIN_OPTION_COUNT};
-	struct command_call call = {&command};
-	[[gnu::cleanup(admin_client_close)]] struct admin_client client = {};
-	int status = data_place_find(config, data, out);
-
-	if (status != EXIT_DONE || !belongs_to_runs(out->data))
-		return status;
-	if (config && !data)
-		call.options[OPTION_CONFIG] = config;
-	else
-		call.options[OPTION_DATA] = out->data;
-	status = admin_client_open(&client, &call);
-	return status == EXIT_DONE ? admin_ask(&client, "GET", STR("/api/audit/status"), STR(""))
-				   : status;
 }

@@ -31,7 +31,4 @@ int audit_acknowledge_here(const struct data_place *place, const char *why, bool
 /* Replaces a short `id` with the only full one in the published log. Returns an exit status. */
 int audit_expand_id(const char *data, struct vault *vault, char id[OPERATION_ID_TEXT + 1]);
 
-/* data_place_find(), and the log is then in place->data. Returns an exit status. */
-[[nodiscard]] int audit_find_place(const char *config, const char *data, struct data_place *out);
-
 #endif

@@ -13,6 +13,7 @@
 #include "base/err.h"
 #include "base/progress.h"
 #include "base/terminal.h"
+#include "cli/audit/audit_fetch.h"
 #include "cli/audit/audit_here.h"
 #include "cli/audit/audit_proof.h"
 #include "cli/command.h"

@@ -7,6 +7,7 @@
 #include "audit/search/audit_read.h"
 #include "audit/search/prover.h"
 #include "base/err.h"
+#include "cli/audit/audit_fetch.h"
 #include "cli/audit/audit_here.h"
 #include "cli/audit/audit_proof.h"
 #include "cli/command.h"

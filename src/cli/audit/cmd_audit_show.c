@@ -9,6 +9,7 @@
 #include "base/env.h"
 #include "base/err.h"
 #include "base/terminal.h"
+#include "cli/audit/audit_fetch.h"
 #include "cli/audit/audit_here.h"
 #include "cli/command.h"
 #include "cli/local_gateway.h"

@@ -1,4 +1,5 @@
 cli_sources += files(
+  'audit_fetch.c',
   'audit_here.c',
   'audit_proof.c',
   'cmd_audit.c',

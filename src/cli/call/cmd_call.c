@@ -7,207 +7,15 @@
  * read by others.
  */
 #include "cli/call/call_request.h"
+#include "cli/call/call_view.h"
 #include "cli/command.h"
 
 #include "base/err.h"
-#include "base/terminal.h"
-#include "cli/admin/admin_call.h"
-#include "cli/view/table.h"
-#include "client/delivery.h"
-#include "client/journal.h"
-#include "client/result_json.h"
-#include "config/settings/values.h"
-#include "json/json.h"
-
-#include <inttypes.h>
 
 enum {
 	LIST_MAX = 1000, /* entries that are listed */
 	LIST_DEFAULT = 50,
 };
-
-/*
- * What `counterfoil call` shows: a result as one JSON object, the journal as a table.
- *
- * Always true: nothing in it could move a terminal's cursor. Can fail: no memory.
- */
-
-/* Exit statuses of a call, beside those of every command. */
-enum {
-	EXIT_OPEN = 10,	    /* running, queued, or held up by a lock */
-	EXIT_UNKNOWN = 11,  /* nobody knows */
-	EXIT_CONFLICT = 12, /* another payload stands under the token */
-	EXIT_WAITING = 13,  /* people have to agree first */
-	EXIT_FAILED = 14,   /* a known failure, or it certainly was not done */
-};
-
-enum {
-	VIEW_MAX = 1024 * 1024 * 1024, /* bytes of what is printed */
-	COLUMNS = 7,
-};
-
-/* Of an outcome; one that is not known is EXIT_UNKNOWN. */
-static int call_exit(const struct delivery_result *result)
-{
-	static const struct {
-		const char *outcome;
-		int status;
-	} table[] = {
-		{"created", EXIT_DONE},	   {"replayed", EXIT_DONE},
-		{"reused", EXIT_DONE},	   {"running", EXIT_OPEN},
-		{"queued", EXIT_OPEN},	   {"locked", EXIT_OPEN},
-		{"unknown", EXIT_UNKNOWN}, {"conflict", EXIT_CONFLICT},
-		{"failed", EXIT_FAILED},   {"refused", EXIT_FAILED},
-		{"denied", EXIT_FAILED},   {"expired", EXIT_UNKNOWN},
-		{"not_sent", EXIT_FAILED}, {"awaiting_approval", EXIT_WAITING},
-	};
-
-	for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++)
-		if (str_equal(result->outcome, str_from(table[i].outcome)))
-			return table[i].status;
-	return EXIT_UNKNOWN;
-}
-
-/* Print the result, one JSON object in a line. Returns an exit status. */
-static int call_print(const struct delivery_result *result)
-{
-	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = VIEW_MAX};
-
-	result_json_write(&(struct json_writer){&text}, result);
-	return admin_print_document(&text);
-}
-
-/* -- the journal --------------------------------------------------------------------- */
-
-static void write_entry(struct json_writer *json, const struct journal_entry *entry)
-{
-	result_json_step(json, &entry->step);
-	json_put_text(json, "state", str_from(entry_state_text(entry->state)));
-	json_put_text(json, "outcome", entry->outcome);
-	json_put_text(json, "operation", entry->operation);
-	json_put_boolean(json, "current", entry->is_current);
-	json_put_boolean(json, "under_way", entry->is_owner_alive);
-	json_put_boolean(json, "gate", entry->is_gate);
-	json_put_integer(json, "attempts", entry->attempts);
-	json_put_time(json, "created", entry->created_ms);
-	json_put_time(json, "changed", entry->changed_ms);
-	result_json_retry(json, entry->advice, entry->after_s);
-	json_put_text(json, "reason", entry->reason);
-}
-
-static int print_list_json(const struct journal_entry *entries, size_t count)
-{
-	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = VIEW_MAX};
-	struct json_writer *json = &(struct json_writer){&text};
-
-	json_open_object(json);
-	json_put_array(json, "entries");
-	for (size_t i = 0; i < count; i++) {
-		json_open_object(json);
-		write_entry(json, &entries[i]);
-		json_close_object(json);
-	}
-	json_close_array(json);
-	json_close_object(json);
-	return admin_print_document(&text);
-}
-
-/* Entries, newest first: as JSON or as a table. Returns an exit status. */
-static int call_print_list(const struct journal_entry *entries, size_t count, bool is_json,
-			   struct arena *mem)
-{
-	static const struct table_column columns[COLUMNS] = {
-		{"STATE", 10},	 {"TASK", 24}, {"STEP", 24},	{"REQUEST", 48},
-		{"ATTEMPTS", 8}, {"KEY", 36},  {"CHANGED", 24},
-	};
-	struct table table;
-	[[gnu::cleanup(buf_fini)]] struct buf out = {.max = VIEW_MAX};
-
-	if (is_json)
-		return print_list_json(entries, count);
-	if (!table_begin(&table, columns, COLUMNS, count, mem))
-		return command_failed("out of memory");
-	for (size_t i = 0; i < count; i++) {
-		const struct journal_entry *entry = &entries[i];
-		struct str cells[COLUMNS] = {
-			entry->is_owner_alive ? STR("in flight")
-					      : str_from(entry_state_text(entry->state)),
-			entry->step.task,
-			entry->step.step,
-			arena_printf(mem, "%.*s %.*s", STR_ARG(entry->step.method),
-				     STR_ARG(entry->step.url)),
-			arena_printf(mem, "%lld", (long long)entry->attempts),
-			entry->step.token,
-			str_from(FORMAT_TIME(entry->changed_ms)),
-		};
-
-		table_add(&table, cells);
-	}
-	table_write(&table, &out);
-	fwrite(out.at, 1, out.len, stdout);
-	return EXIT_DONE;
-}
-
-static int print_entry_json(const struct journal_entry *entry, const struct journal_event *events,
-			    size_t count)
-{
-	[[gnu::cleanup(buf_fini)]] struct buf text = {.max = VIEW_MAX};
-	struct json_writer *json = &(struct json_writer){&text};
-
-	json_open_object(json);
-	write_entry(json, entry);
-	result_json_answer(json, &entry->answer);
-	json_put_array(json, "events");
-	for (size_t i = 0; i < count; i++) {
-		json_open_object(json);
-		json_put_time(json, "at", events[i].at_ms);
-		json_put_text(json, "what", events[i].what);
-		json_put_text(json, "note", events[i].note);
-		json_close_object(json);
-	}
-	json_close_array(json);
-	json_close_object(json);
-	return admin_print_document(&text);
-}
-
-static void print_line(const char *name, struct str value)
-{
-	if (!value.len)
-		return;
-	printf("%-12s ", name);
-	terminal_print(stdout, value);
-	putchar('\n');
-}
-
-/* One entry with its events. */
-static int call_print_entry(const struct journal_entry *entry, const struct journal_event *events,
-			    size_t count, bool is_json)
-{
-	if (is_json)
-		return print_entry_json(entry, events, count);
-	print_line("Token", entry->step.token);
-	print_line("Task", entry->step.task);
-	print_line("Step", entry->step.step);
-	printf("%-12s ", "Request");
-	terminal_print(stdout, entry->step.method);
-	putchar(' ');
-	terminal_print(stdout, entry->step.url);
-	putchar('\n');
-	print_line("State", entry->is_owner_alive ? STR("in flight")
-						  : str_from(entry_state_text(entry->state)));
-	print_line("Outcome", entry->outcome);
-	print_line("Operation", entry->operation);
-	print_line("Advice", entry->advice);
-	print_line("Reason", entry->reason);
-	print_line("Made", str_from(FORMAT_TIME(entry->created_ms)));
-	for (size_t i = 0; i < count; i++) {
-		printf("  %s  %.*s%s", FORMAT_TIME(events[i].at_ms), STR_ARG(events[i].what),
-		       events[i].note.len ? ": " : "");
-		terminal_print(stdout, events[i].note);
-		putchar('\n');
-	}
-	return EXIT_DONE;
-}
 
 /* A command's exit status for what the journal or a delivery could not do. */
 static int explain(int r, const struct journal_error *err)
@@ -316,7 +124,7 @@ static int run_token(const struct command_call *call)
 	return EXIT_DONE;
 }
 
-static const struct command command_call_token = {
+const struct command command_call_token = {
 	.name = "call token",
 	.summary = "prints a step's idempotency key without sending anything",
 	.usage = "METHOD URL --task TASK --step STEP [--new]",
@@ -368,7 +176,7 @@ static int run_list(const struct command_call *call)
 	return call_print_list(entries, count, call->options[LIST_JSON] != NULL, &mem);
 }
 
-static const struct command command_call_list = {
+const struct command command_call_list = {
 	.name = "call list",
 	.summary = "lists journal entries, newest first",
 	.usage = "[--task TASK] [--step STEP] [--open] [--json]",
@@ -422,7 +230,7 @@ static int run_show(const struct command_call *call)
 			      : r;
 }
 
-static const struct command command_call_show = {
+const struct command command_call_show = {
 	.name = "call show",
 	.summary = "shows a journal entry and its history",
 	.usage = "TOKEN [--json]",
@@ -452,7 +260,7 @@ static int run_forget(const struct command_call *call)
 	return r;
 }
 
-static const struct command command_call_forget = {
+const struct command command_call_forget = {
 	.name = "call forget",
 	.summary = "deletes a journal entry and its stored response",
 	.usage = "TOKEN [--force]",
@@ -462,70 +270,6 @@ static const struct command command_call_forget = {
 	.operands_min = 1,
 	.operands_max = 1,
 	.run = run_forget,
-};
-
-/*
- * counterfoil call prune: forgets what ended long ago.
- *
- * Always true: what has no known end stays, and so does what somebody is at. Can fail: the journal
- * cannot be used; what was forgotten before is gone then.
- */
-
-enum { PRUNE_OLDER, PRUNE_DRY_RUN, PRUNE_JOURNAL, PRUNE_JSON };
-
-static const int64_t age_max_ms = INT64_C(3650) * 24 * 60 * 60 * 1000;
-
-static const struct command_option prune_options[] = {
-	{"--older", "AGE", "minimum time since the entry last changed, such as 12h or 30d"},
-	{"--dry-run", NULL, "count the entries without deleting them"},
-	{"--journal", "FILE", "journal file (default: see counterfoil help call)"},
-	{"--json", NULL, "as JSON"},
-};
-
-static int prune(const struct command_call *call, struct journal *journal, int64_t before_ms)
-{
-	bool is_dry = call->options[PRUNE_DRY_RUN] != NULL;
-	struct journal_error err;
-	uint64_t count, open;
-	int r = journal_count_old(journal, before_ms, &count, &open, &err);
-
-	if (r == 0 && !is_dry)
-		r = journal_prune(journal, before_ms, &count, &err);
-	if (r != 0)
-		return command_failed("%s", err.text);
-	if (call->options[PRUNE_JSON])
-		printf("{\"pruned\":%" PRIu64 ",\"open\":%" PRIu64 ",\"dry_run\":%s}\n", count,
-		       open, is_dry ? "true" : "false");
-	else
-		printf("%" PRIu64 " %s, %" PRIu64 " unfinished kept\n", count,
-		       is_dry ? "would be deleted" : "deleted", open);
-	return EXIT_DONE;
-}
-
-static int run_prune(const struct command_call *call)
-{
-	const char *older = call->options[PRUNE_OLDER];
-	[[gnu::cleanup(journal_release)]] struct journal *journal = NULL;
-	int64_t age_ms;
-
-	if (!older || !value_duration(str_from(older), &age_ms) || age_ms < 1000 ||
-	    age_ms > age_max_ms)
-		return command_misused(call->command,
-				       "--older must be a duration from 1s to 3650d, such as 30d");
-	if (open_journal(call, PRUNE_JOURNAL, &journal) != EXIT_DONE)
-		return EXIT_NOT_SO;
-	return prune(call, journal, env_wall_ms(&env_machine) - age_ms);
-}
-
-static const struct command command_call_prune = {
-	.name = "call prune",
-	.summary = "deletes old, finished journal entries",
-	.usage = "--older AGE [--dry-run] [--json]",
-	.text = "A deleted step can execute again if you rerun it. So choose an AGE longer than\n"
-		"the time in which a workflow may be rerun.\n",
-	.options = prune_options,
-	.option_count = sizeof(prune_options) / sizeof(prune_options[0]),
-	.run = run_prune,
 };
 
 static const struct command *const commands[] = {

@@ -1,3 +1,5 @@
 cli_sources += files(
   'call_request.c',
-  'cmd_call.c')
+  'call_view.c',
+  'cmd_call.c',
+  'cmd_call_prune.c')
