@@ -42,7 +42,8 @@ struct mcp_http {
 	struct mcp_session *listens_to;
 	char new_session_id[MCP_OWN_ID_SIZE];
 	struct loop_post completion;
-	int status; /* 0: abort */
+	struct loop_post *written; /* posted to the hub once the response has left; or NULL */
+	int status;		   /* 0: abort */
 	struct buf body;
 
 	/* An intercepted server's own response, which replaces the gateway's. */

@@ -37,6 +37,8 @@ static void release(struct mcp_http *http)
 
 	if (--http->references)
 		return;
+	if (http->written)
+		loop_post(hub_loop(http), http->written);
 	loop_timer_cancel(&http->keep_alive);
 	buf_fini(&http->headers);
 	buf_fini(&http->relayed.headers);

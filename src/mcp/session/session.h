@@ -189,6 +189,7 @@ struct mcp_call {
 	bool has_fixed_wait;	   /* the client chose it, so nothing extends it */
 	struct str progress_token; /* the client's */
 	struct loop_task finish;
+	struct loop_post written; /* see mcp_http */
 	enum delivery delivery;
 };
 

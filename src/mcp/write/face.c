@@ -20,6 +20,11 @@ static void report_delivery(struct loop_task *task)
 	flow_delivered(call->request, call->delivery);
 }
 
+static void on_written(struct loop_post *post)
+{
+	report_delivery(&list_entry(post, struct mcp_call, written)->finish);
+}
+
 /* The last round of a continuation waits like a retry, but it is the first to see the result. */
 static bool send_result(struct mcp_call *call)
 {
@@ -103,6 +108,7 @@ static void complete_result(struct mcp_call *call)
 static void answer(struct request *request)
 {
 	struct mcp_call *call = request->owner;
+	bool awaits_write;
 
 	/* Only its scope tells who used an idempotency key under version 1. */
 	if (!request_has_business_key(request) &&
@@ -116,8 +122,15 @@ static void answer(struct request *request)
 		confirm_note_left(request, !mcp_call_is_abandoned(call));
 	complete_result(call);
 	mcp_report_declared(call);
+	/* Another thread writes the response, and a crash before that must leave no note of it. */
+	awaits_write = call->http && confirm_has_note(request);
+	if (awaits_write)
+		call->http->written = &call->written;
 	call->delivery = send_result(call) || call->was_asked ? DELIVERY_DONE : DELIVERY_FAILED;
-	loop_soon(request->loop, &call->finish);
+	if (call->http) /* a further round responds */
+		call->http->written = NULL;
+	if (call->http || !awaits_write)
+		loop_soon(request->loop, &call->finish);
 }
 
 void mcp_write_stop_waiting(struct mcp_call *call)
@@ -288,6 +301,7 @@ void mcp_write_begin(struct mcp_call *call)
 	list_append(&hub->writes, &call->write_link);
 	loop_timer_init(&call->wait, on_wait_over);
 	loop_task_init(&call->finish, report_delivery);
+	call->written.run = on_written;
 	mcp_write_read(call);
 	summarise(call);
 	mcp_report_begin(call);

@@ -67,6 +67,7 @@ const char *confirm_heading(const struct confirm_list *list, bool has_identical)
 
 /* Just before its response, and once that has been delivered or lost. */
 void confirm_prepare_note(struct request *request);
+bool confirm_has_note(const struct request *request);
 void confirm_store_note(struct request *request);
 
 /* The client of a running write has stopped waiting. `is_told`: it was told that the write runs. */

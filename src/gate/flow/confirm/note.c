@@ -167,13 +167,19 @@ static bool gives_own_response(const struct request *request)
 	return forward->is_unconfirmed && (request->relays_own_attempt || request->is_piped);
 }
 
+bool confirm_has_note(const struct request *request)
+{
+	const struct store_confirm_note *note = &request->note;
+
+	return note->refusal || note->is_known || note->is_left_to_server ||
+	       (note->op && gives_own_response(request));
+}
+
 void confirm_store_note(struct request *request)
 {
-	struct store_confirm_note *note = &request->note;
-
-	note->has_response = note->op && gives_own_response(request);
+	request->note.has_response = request->note.op && gives_own_response(request);
 	if (request->delivery == DELIVERY_FAILED || request->must_settle)
 		confirm_note_left(request, false);
-	else if (note->refusal || note->is_known || note->has_response || note->is_left_to_server)
-		store(request, *note);
+	else if (confirm_has_note(request))
+		store(request, request->note);
 }
