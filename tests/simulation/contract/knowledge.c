@@ -209,6 +209,7 @@ bool was_confirmed(const struct submission *refused, const struct submission *re
 {
 	for_each_submission (each) {
 		bool is_sent = how == POSSIBLY ? (each == request || each->arrivals ||
+						  str_equal(each->outcome, STR("created")) ||
 						  !(each->result || is_repeat_refusal(each))) &&
 							 each->began <= last_decision(request)
 					       : each->reached && each->reached < request->began;
