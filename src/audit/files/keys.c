@@ -300,34 +300,31 @@ int audit_data_key_erase(const char *folder, uint32_t epoch)
 }
 
 /* A small text file. Its length, or -1. */
-static ssize_t read_text(int fd, const char *name, char *out, size_t size)
+static struct str read_text(int fd, const char *name, char *out, size_t size)
 {
-	struct str text = file_read_start(fd, name, O_NOFOLLOW | O_NONBLOCK, out, size);
-
-	return text.at ? (ssize_t)text.len : -1;
+	return file_read_start(fd, name, O_NOFOLLOW | O_NONBLOCK, out, size);
 }
 
 static bool holds(int fd, const char *name, struct str text)
 {
 	char there[NOTE_KEY_MAX + 1];
-	ssize_t len = read_text(fd, name, there, sizeof(there));
 
-	return len == (ssize_t)text.len && memcmp(there, text.at, text.len) == 0;
+	return str_equal(read_text(fd, name, there, sizeof(there)), text);
 }
 
 bool audit_vkey_read(const char *folder, uint32_t epoch, struct note_verifier *out_verifier)
 {
 	[[gnu::cleanup(file_close)]] int fd = open_folder(folder, false);
 	char name[KEY_NAME_MAX], text[NOTE_KEY_MAX + 1];
-	ssize_t len;
+	size_t len;
 
 	if (fd < 0)
 		return false;
 	name_key(KEY_PUBLIC, epoch, name);
-	len = read_text(fd, name, text, sizeof(text));
+	len = read_text(fd, name, text, sizeof(text)).len;
 	while (len > 0 && text[len - 1] == '\n')
 		len--;
-	return len > 0 && note_verifier_read(str_of(text, (size_t)len), out_verifier);
+	return len > 0 && note_verifier_read(str_of(text, len), out_verifier);
 }
 
 int audit_vkey_write(const char *folder, uint32_t epoch, const struct note_verifier *verifier,
