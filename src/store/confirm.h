@@ -46,7 +46,7 @@ enum review_result : uint8_t {
 struct confirm_list {
 	int64_t until; /* the newest position that it covers */
 	bool has_other_attempt;
-	bool replays; /* its only write is this request's, from an earlier entry of its call */
+	bool replays; /* it has this request's write, from an earlier entry of its call */
 
 	struct confirm_write {
 		struct operation_id id;
@@ -97,7 +97,7 @@ struct store_confirm {
 	bool ignores_path; /* its repeat may have another path */
 
 	const struct confirm_list *reviewed; /* or NULL */
-	bool has_tried_replay;		     /* see confirm_list.replays */
+	bool has_tried_replay; /* until then, a list that `replays` has only that write */
 
 	struct confirm_result {
 		enum confirm_verdict verdict;

@@ -94,7 +94,11 @@ enum step confirm_refuse(struct request *request)
 		/* A request that equals an earlier write has no generated value. */
 		.generated = it->lists_identical ? STR("")
 						 : name_generated(request, facts->result.previous)};
-	if (facts->reviewed->has_other_attempt)
+	if (facts->reviewed->replays)
+		refuse(request, "This same tool call has already made or begun this write, so a "
+				"repeat makes a second one. It was not sent again. If a token was "
+				"renewed, tell the user to set same_user.");
+	else if (facts->reviewed->has_other_attempt)
 		refuse(request, "This task was restarted, and has made or begun the writes "
 				"below." IF_LISTED);
 	else

@@ -374,7 +374,7 @@ static bool take_write(struct request *request, enum step *out_step)
 	    (entry->stops || entry->is_beneath_call || write->state == STATE_UNKNOWN) &&
 	    awaits_write(request, write, is_identical, out_step))
 		return false;
-	if (step->list->replays) {
+	if (step->list->replays && !facts_of(request)->has_tried_replay) {
 		/* If the next claim does not replay it, a refusal needs the whole list. */
 		facts_of(request)->has_tried_replay = true;
 		if (entry->review == REVIEW_SHOWN && record_is_done(write))

@@ -128,7 +128,8 @@ enum { RANKS = 5 };
 /* Lower ranks get room first. RANKS: it is not listed. */
 static int rank_of(const struct claim_facts *facts, const struct earlier_write *write)
 {
-	if (!write->is_listed || (facts->replayed && write->entry.op != facts->replayed))
+	if (!write->is_listed || (facts->replayed && write->entry.op != facts->replayed &&
+				  !facts->rule.request->has_tried_replay))
 		return RANKS;
 	if (write->is_identical || write->is_of_call)
 		return 0;

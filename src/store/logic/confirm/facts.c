@@ -345,7 +345,7 @@ static void add_of_call(struct reader *reader)
 		facts->since = facts->since ? MIN(facts->since, entry->op) : entry->op;
 		reader->reached = INT64_MAX;
 		reader->has_all = false;
-	} else if (reader->likeness > REENTERED && !facts->request->has_tried_replay) {
+	} else if (reader->likeness > REENTERED) {
 		reader->out->replayed = entry->op;
 	}
 	add(reader,

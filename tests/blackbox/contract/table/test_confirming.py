@@ -244,7 +244,8 @@ def test_reentered_call_that_cannot_be_replayed_is_shown_the_other_attempts_writ
     """Its repeat confirms them, so a rewording of one would otherwise be sent unseen."""
     model.is_sent(text='One hour', call='a', entry='1')
     model.confirms(attempt=2, text='Fix the boiler', token=RENEWED)
-    model.is_shown('2. Made', 'Fix the boiler', text='One hour', call='a', entry='2', token=RENEWED)
+    model.is_shown('already made or begun this write', 'same_user', '2. Made', 'Fix the boiler',
+                   text='One hour', call='a', entry='2', token=RENEWED)
 
 
 def test_reentered_call_does_not_repeat_an_unknown_write(model):
