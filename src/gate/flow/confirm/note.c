@@ -83,7 +83,8 @@ static bool is_news(const struct request *request)
 
 	if (request_owns_write(request))
 		return request->is_watched &&
-		       (write->was_uncertain || request->recover_phase != RECOVER_BEGINS ||
+		       (write->was_uncertain || write->decider != DECIDER_NONE ||
+			request->recover_phase != RECOVER_BEGINS ||
 			request->result.outcome ==
 				OUTCOME_AWAITING_APPROVAL || /* may outlast a restart */
 			((request->place.spans_sessions || request->input.is_tool_call) &&
