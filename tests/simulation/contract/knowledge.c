@@ -241,7 +241,8 @@ static bool shows_enough(const struct submission *refused, const struct submissi
 static bool may_be_lost_since(const struct submission *write, const struct submission *refused)
 {
 	return shares_attempt(write, refused) && write->arrivals &&
-	       (write->after.unclear >= refused->began || write->after.lost >= refused->began) &&
+	       (write->after.unclear >= refused->began || write->after.lost >= refused->began ||
+		hold_unknown_from(write) >= refused->began) &&
 	       (write->arrivals > 1 || hold_unknown_from(write) <= now());
 }
 
