@@ -130,7 +130,7 @@ def assert_recognised(developer: Developer, first: dict[str, list[dict]]) -> Non
         assert [operation(each)['id'] for each in results] == [operation(each)['id'] for each in first[name]]
         note, *replayed = results[1]['content']
         assert [results[0]['content'], replayed] == [each['content'] for each in first[name][:2]]
-        assert note['text'].startswith('This call was not sent.')
+        assert 'by an earlier call' in note['text']
     assert developer.effects() == {3}
 
 
