@@ -28,6 +28,7 @@ static struct {
 	int server_tries, status;
 	int wanted_writes; /* once the host calls again on purpose; or 0 */
 	bool may_repeat;   /* the model has read a refusal, which no write has used up */
+	bool has_repeated; /* with that: it has called again since */
 	int wording;	   /* of the call's arguments */
 	int64_t last_crash;
 	bool has_replied;	     /* the server, to the open call */
@@ -307,6 +308,7 @@ static void read_result(struct str line)
 	/* The call that followed the refusal was sent, so it may be repeated too. */
 	state.is_refused &= !(state.has_replied && str_contains(content, STR("operation-running")));
 	state.may_repeat |= is_refusal;
+	state.has_repeated &= !is_refusal;
 	if (str_contains(content, STR("operator")))
 		violate(stuck, STR("the model is sent to an operator"));
 	if (state.wording && str_contains(content, STR("Still in progress")))
@@ -354,8 +356,10 @@ static void wrap_server(struct client *host)
 	hello.host_timeout_ms = host_timeout_ms();
 	client_disconnect(host);
 	end_server();
-	if (world.script->lines->option[TOOLS]) /* each session confirms for itself */
-		state.may_repeat = state.is_refused = false;
+	if (world.script->lines->option[TOOLS]) { /* each session confirms for itself */
+		state.may_repeat &= state.has_repeated;
+		state.is_refused = false;
+	}
 	run_attach(host);
 	snprintf(hello.own_run, sizeof(hello.own_run), "%s", run_id(host).at);
 	host->connection = socket_pair(on_result, host);
@@ -385,6 +389,7 @@ static void call(void *unused)
 	if (!host->connection || host->connection->has_eof || !state.pipe->holders)
 		wrap_server(host);
 	trace(host->name, "calls the tool");
+	state.has_repeated = state.may_repeat;
 	host->is_waiting = true;
 	/* Its own wait keeps the call open until the host's timeout, as progress would. */
 	socket_write(
