@@ -152,8 +152,13 @@ static bool may_pass_as_second(const struct submission *refused, const struct su
 		if (each == request || !listing_has(refused, each, POSSIBLY))
 			continue;
 		has_first |= has_same_key(each, refused, POSSIBLY);
-		has_second |= has_same_key(each, request, POSSIBLY) && each->arrivals &&
-			      hold_unknown_from(each) <= now();
+		if (!has_same_key(each, request, POSSIBLY) || !each->arrivals ||
+		    hold_unknown_from(each) > now())
+			continue;
+		has_second = true;
+		for_each_submission (first) /* which the refused request rewords */
+			has_first |= !has_same_target(each, refused) &&
+				     is_first_of_two(first, each, refused, POSSIBLY);
 	}
 	return has_first && has_second && was_confirmed(refused, request, POSSIBLY);
 }
@@ -388,6 +393,9 @@ static bool may_have_gained(const struct submission *refused, const struct submi
 		if ((each->action != repeat->action && !counts_any_action) ||
 		    !may_stop(each, repeat))
 			continue;
+		/* An edit of `same_user` can show a write that the refusal had to omit. */
+		if (refused->every_file != repeat->some_file && !can_see(each, refused, CERTAINLY))
+			return true;
 		if (has_same_key(each, repeat, POSSIBLY) ? !is_settled_before(each, refused)
 							 : !listing_has(refused, each, CERTAINLY))
 			return true;
