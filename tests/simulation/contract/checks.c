@@ -492,6 +492,19 @@ static bool names_difference(const struct submission *write, const struct submis
 	return has_other_fingerprint(write, request, POSSIBLY);
 }
 
+/* A resumed write keeps its first request's digests, also of headers that were then ignored. */
+static bool differs_from_first(const struct submission *write, const struct submission *request)
+{
+	for_each_submission (each) {
+		if (each < write && each->arrivals && !each->executed &&
+		    has_same_key(each, write, POSSIBLY) &&
+		    !has_other_fingerprint(each, write, CERTAINLY) &&
+		    names_difference(each, request))
+			return true;
+	}
+	return false;
+}
+
 bool is_refusal(const struct submission *request, int status, const char *problem)
 {
 	return has_problem(request, problem) &&
@@ -543,7 +556,7 @@ static bool has_row(const struct submission *write, const struct submission *req
 	if (is_refusal(request, 422, "request-differs"))
 		return (write->executed || write->is_accepted || write->has_hit ||
 			is_dispatched(write->action) || write->after.is_sent_by_operator) &&
-		       names_difference(write, request);
+		       (names_difference(write, request) || differs_from_first(write, request));
 	if (has_other_fingerprint(write, request, CERTAINLY))
 		return false;
 	if (is_refusal(request, 503, "approval-pending"))
